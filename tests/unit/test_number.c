@@ -467,6 +467,17 @@ static const Tm__OpResult *note_history_op(void)
 	return op(TM__OP__WHAT_NOTE_HISTORY, &n);
 }
 
+static const Tm__OpResult *note_audit_op(void)
+{
+	Tm__NoteAudit n = TM__NOTE_AUDIT__INIT;
+	Tm__AuditEntry entry = TM__AUDIT_ENTRY__INIT;
+
+	entry.id = 1;
+	entry.account = (char *)"joe";
+	n.entry = &entry;
+	return op(TM__OP__WHAT_NOTE_AUDIT, &n);
+}
+
 static const Tm__OpResult *set_quota_op(void)
 {
 	Tm__SetQuota s = TM__SET_QUOTA__INIT;
@@ -670,6 +681,7 @@ static const struct line {
 	{ TM__OP__WHAT_SETTLE_ACCOUNT, settle_op, NONE }, /* new ones are settled */
 	{ TM__OP__WHAT_FOLLOW_ACCOUNT, follow_op, NONE },
 	{ TM__OP__WHAT_NOTE_HISTORY, note_history_op, NONE },
+	{ TM__OP__WHAT_NOTE_AUDIT, note_audit_op, NONE },
 	{ TM__OP__WHAT_SET_QUOTA, set_quota_op, NONE },
 	{ TM__OP__WHAT_CHANGE_ACCOUNT, change_account_op, NONE },
 	{ TM__OP__WHAT_NOTE_ACCOUNT, note_account_op, NONE },
