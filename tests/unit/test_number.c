@@ -473,7 +473,7 @@ static const Tm__OpResult *note_audit_op(void)
 	Tm__AuditEntry entry = TM__AUDIT_ENTRY__INIT;
 
 	entry.id = 1;
-	entry.account = (char *)"joe";
+	entry.account = (char[]){ "joe" };
 	n.entry = &entry;
 	return op(TM__OP__WHAT_NOTE_AUDIT, &n);
 }
