@@ -14,7 +14,7 @@ from test_failures import STALL_LIMIT, Tally, subjects
 from test_recover import empty_etcd
 from test_sharing import box_of
 
-NOW = 9  # the protocol that this version speaks
+NOW = 10  # the protocol that this version speaks
 
 
 def protocols(cluster):
