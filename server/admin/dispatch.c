@@ -66,7 +66,10 @@ static bool take_domain(struct request *r, struct span given)
 static bool take_parameters(struct account_routes *a, struct request *r,
 			    const struct path_parameters *p)
 {
-	r->item = p->item;
+	/* Browsers and proxies resolve ".." in a path, so such an item comes in the query. */
+	const char *item = request_parameter(r, "item");
+
+	r->item = item != NULL && g_strcmp0(p->item, "") == 0 ? item : p->item;
 	if (p->domain.at != NULL && !take_domain(r, p->domain))
 		return false;
 	if (p->name.at == NULL)

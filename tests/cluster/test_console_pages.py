@@ -18,6 +18,7 @@ from consoles import (PASSWORD, add_account, add_domain, connect, deliver, expun
                       open_as_operator, page_of, sign_in)
 from guard_site import HAS_SIEVE, Site
 from domain_keys import certificate, selectors
+from managesievec import Sieve
 from tidemark.panels import PANELS
 from waiting import wait_until
 
@@ -639,6 +640,27 @@ def test_a_user_manages_their_account(cluster, browser):
     cluster.admin(1).passwd(account.name, "changed by support")
     browser.click("Overview")
     browser.see("Your session has ended")
+
+
+@slow
+@pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
+def test_names_with_dot_segments_can_be_removed(site, browser):
+    user, app, folder = site.user(), ".", "x/../../../a+b"
+    user.imap("CREATE " + folder, 'SETMETADATA %s (/shared/vendor/tidemark/keep "1")' % folder)
+    sieve = site.keep(Sieve(*site.address("sieve")))
+    sieve.login(user.name, "pw")
+    sieve.okay("PUTSCRIPT", "..", "discard;")
+    site.admin.checked("POST", user.page + "/app-passwords", {"name": app})
+    browser.open("http://%s:%d/" % site.address("console"))
+    sign_in(browser, user.name, "pw")
+    browser.click("Security")
+    submit(browser, "Delete filter ..", {}, "Delete")
+    submit(browser, "Stop automatic deletion in " + folder, {}, "Stop")
+    browser.see("No forwarding, filter")
+    browser.go("#/me/password")
+    submit(browser, "Revoke " + app, {}, "Revoke")
+    assert user.get("/app-passwords") == {"app_passwords": []}
+    assert ".." not in site.server.wait_log("/retention/")  # nginx would resolve such a path.
 
 
 @pytest.mark.ci

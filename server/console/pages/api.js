@@ -31,14 +31,20 @@ export function setSession(value, notice = '') {
   events.dispatchEvent(new CustomEvent('session', { detail: notice }));
 }
 
-// A template tag for paths with names in them. Browsers resolve the segments "." and ".." even if
-// they are encoded, which would send the request to another resource.
+// Browsers resolve the segments "." and ".." even if they are encoded, and nginx does so within
+// a name that has slashes. That would send the request to another resource.
+const fitsInPath = name => !/(^|\/)\.{0,2}(\/|$)/.test(name);
+
+// A template tag for paths with names in them.
 export function path(parts, ...names) {
-  if (names.some(name => /^\.{0,2}$/.test(name))) {
+  if (!names.every(fitsInPath)) {
     throw new Error('A browser cannot address this name. Use the command-line tool.');
   }
   return String.raw(parts, ...names.map(encodeURIComponent));
 }
+
+// Returns the end of the path for an item that can have any name, such as a filter or a folder.
+export const item = name => (fitsInPath(name) ? path`/${name}` : `/${query({ item: name })}`);
 
 // Returns "?key=value" for the parameters that are not empty. Spaces are not written as "+".
 export function query(parameters) {

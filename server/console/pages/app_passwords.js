@@ -1,5 +1,5 @@
 // app_passwords.js: the application passwords of an account, for its user and for administrators.
-import { may, path, post, remove, session } from './api.js';
+import { item, may, post, remove, session } from './api.js';
 import { sentence } from './dom.js';
 import { time } from './format.js';
 import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
@@ -36,7 +36,7 @@ const revoke = (base, name) =>
       'Revoke this application password?',
       sentence`Clients that use ${name} can no longer log in. All other mail clients of the account must reconnect.`,
       'Revoke',
-      () => remove(base + path`/app-passwords/${name}`),
+      () => remove(`${base}/app-passwords${item(name)}`),
     ),
     'The application password was revoked.',
   );

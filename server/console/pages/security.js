@@ -1,5 +1,5 @@
 // security.js: "Secure this account", and the settings that an intruder may have left.
-import { accountLink, get, path, post, put, remove, session } from './api.js';
+import { accountLink, get, item, post, put, remove, session } from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
 import { ask, confirm, field, reveal } from './forms.js';
@@ -101,7 +101,7 @@ const filterRow = (base, filter) => [
         remove(`${base}/active-filter`),
       ),
     removal('Delete', `filter ${filter.name}`, 'All of its rules are deleted permanently.', () =>
-      remove(base + path`/filters/${filter.name}`),
+      remove(`${base}/filters${item(filter.name)}`),
     ),
   ),
 ];
@@ -110,7 +110,7 @@ const shareRow = (base, share) => [
   sentence`Shared with ${share.who}`,
   share.folders.join(', '),
   removal('Stop', `sharing with ${share.who}`, 'They lose access to all of these folders.', () =>
-    remove(base + path`/shares/${share.id}`),
+    remove(`${base}/shares${item(share.id)}`),
   ),
 ];
 
@@ -121,7 +121,7 @@ const identityRow = (base, { id, email, bcc, reply_to: replyTo }) => [
     replyTo.length > 0 && h('div', sentence`Replies go to ${replyTo.join(', ')}`),
   ],
   removal('Remove', `Bcc and Reply-To of ${email}`, 'The name and signature are kept.', () =>
-    remove(base + path`/identity-addresses/${id}`),
+    remove(`${base}/identity-addresses${item(id)}`),
   ),
 ];
 
@@ -129,7 +129,7 @@ const retentionRow = (base, { folder, days }) => [
   sentence`Automatic deletion in ${folder}`,
   `Deletes mail after ${counted(days, 'day')}`,
   removal('Stop', `automatic deletion in ${folder}`, 'The folder keeps its messages.', () =>
-    remove(base + path`/retention/${folder}`),
+    remove(`${base}/retention${item(folder)}`),
   ),
 ];
 
