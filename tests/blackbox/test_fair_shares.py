@@ -254,6 +254,8 @@ def test_customers_traces_leave_a_turn_for_staff(site):
         # This trace needs a turn, but not the stopped thread.
         assert start_trace("all", names["domain"], "?since=x").getresponse().status == 400
     assert {c.getresponse().status for c in traces} == {200, 429}
+    described = site.admin.checked("GET", "/openapi.json")["paths"]["/accounts/{name}/trace"]
+    assert "429" in described["get"]["responses"]
 
 
 # ---- searches

@@ -141,7 +141,8 @@ static bool has_fault(const struct operation *o, int status)
 			return true;
 		break;
 	case 401:
-	case 403: return true;
+	case 403:
+	case 429: return true;
 	case 413:
 	case 415: return o->body != NULL;
 	default: break;
