@@ -374,6 +374,8 @@ static bool may_expand(struct resolver *r, const char *kind, const char *name, s
 	} else if (r->queued - 1 + count > RESOLVER_TARGETS_MAX) {
 		finish(r, &too_wide);
 	} else {
+		if (!r->hop.is_target)
+			r->result.first_alias = join(r, kind, " ", name);
 		return true;
 	}
 	return false;

@@ -85,6 +85,8 @@ struct resolution {
 	const char *why;  /* likewise, with more detail for the log */
 	bool is_alias;    /* an alias, a catch-all or a domain alias was followed */
 	bool is_deferred; /* suspensions defer the mail of all targets; `why` is set */
+	/* Identifies the first alias or catch-all that was followed, however it was addressed. */
+	const char *first_alias;
 	const struct resolved_account *accounts;
 	size_t account_count;
 	const char *const *outside; /* addresses in domains that are not served here */

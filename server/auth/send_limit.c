@@ -4,12 +4,14 @@
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
 #include "server/front/account_entry.h"
+#include "storage/base/alias_counters.h"
 #include "storage/base/clock.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/metrics.h"
 
 #include <glib.h>
+#include <inttypes.h>
 
 /* In the arena of its ask, which it holds. */
 struct send_limit {
@@ -102,18 +104,24 @@ void send_limit_ask_counter(struct ask *a, enum send_scope scope, const char *ow
 	ask_needs(a, FEATURE_METADATA);
 }
 
-struct send_counter send_limit_counter_of(const Tm__ReadFrame *f)
+static void parse_counters(const Tm__ReadFrame *f, struct alias_counters *ret)
 {
 	const Tm__DirectoryRow *row = directory_row_of(f);
 	struct span text = { 0 };
-	struct send_counter c;
 
 	if (row != NULL)
 		text = span_of(row->send_counter.data, row->send_counter.len);
 	else if (f->metadata != NULL)
 		text = account_entry(f->metadata, ENTRY_SUBMITTED);
-	send_counter_parse(text, (int64_t)clock_real_seconds(), &c);
-	return c;
+	alias_counters_parse(text, (int64_t)clock_real_seconds(), ret);
+}
+
+struct send_counter send_limit_counter_of(const Tm__ReadFrame *f)
+{
+	struct alias_counters c;
+
+	parse_counters(f, &c);
+	return c.total;
 }
 
 void send_limit_refund_domain(struct front *f, const char *name, uint32_t recipients)
@@ -222,14 +230,15 @@ static void take_recipients(struct send_limit *l);
 static void on_counter_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct send_limit *l = data;
-	struct send_counter c = send_limit_counter_of(f);
+	struct alias_counters c;
 	struct send_limits defaults = send_limit_defaults(front_config(l->front), l->scope);
 
 	(void)a;
+	parse_counters(f, &c);
 	if (f->outcome == TM__OUTCOME__DONE &&
-	    !send_counter_allows(&c, l->request.recipients, defaults))
-		refuse_request(l, send_counter_refuse(&c));
-	else if (f->outcome == TM__OUTCOME__DONE && l->scope == SEND_ALIASES)
+	    !alias_counters_allow(&c, l->request.alias, l->request.recipients, defaults))
+		refuse_request(l, send_counter_refuse(&c.total));
+	else if (f->outcome == TM__OUTCOME__DONE && l->request.action == SEND_TAKE_ALIASES)
 		take_recipients(l);
 	else
 		pass_counter(l, f->outcome);
@@ -249,6 +258,13 @@ static void take_recipients(struct send_limit *l)
 	struct send_limits defaults = send_limit_defaults(front_config(l->front), l->scope);
 	Tm__CountRecipients *op = prepare_change(l);
 
+	if (l->scope == SEND_ALIASES) {
+		char *name = g_strdup_printf("%s" ALIAS_COUNTERS_SEPARATOR "%" PRIx64, op->domain,
+					     l->request.alias);
+
+		op->domain = arena_strdup(ask_arena(l->ask), span_str(name));
+		g_free(name);
+	}
 	op->take = l->request.recipients;
 	op->hour_max = defaults.max[SEND_HOUR];
 	op->day_max = defaults.max[SEND_DAY];
@@ -287,9 +303,9 @@ struct send_limit *send_limit_start(struct front *f, const struct send_request *
 	l->request.key = arena_strdup(ask_arena(a), span_str(r->key));
 	l->request.name = arena_strdup(ask_arena(a), span_str(r->name));
 	l->domain = domain_of_address(ask_arena(a), r->name);
-	l->scope = r->action == SEND_TAKE_DOMAIN    ? SEND_DOMAIN
-		   : r->action == SEND_TAKE_ALIASES ? SEND_ALIASES
-						    : SEND_ACCOUNT;
+	l->scope = r->action == SEND_TAKE_DOMAIN ? SEND_DOMAIN : SEND_ACCOUNT;
+	if (r->action == SEND_TAKE_ALIASES || r->action == SEND_CHECK_ALIASES)
+		l->scope = SEND_ALIASES;
 	l->deadline = loop_timer_new(front_loop(f), on_counter_late, l);
 	loop_timer_start(l->deadline, front_config(f)->sending.counter_timeout_ms, 0);
 	ask_hold(a);

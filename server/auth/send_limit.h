@@ -26,10 +26,12 @@ struct send_request {
 		SEND_TAKE,
 		SEND_TAKE_DOMAIN,  /* The caller has charged the account, and refunds it. */
 		SEND_TAKE_ALIASES, /* `name` is an alias, and there is no account. */
+		SEND_CHECK_ALIASES,
 	} action;
 	const char *key;
 	const char *name; /* the account's current name, which determines its domain */
 	account_id id;
+	uint64_t alias; /* its hash (storage/base/alias_counters.h) */
 	uint32_t recipients;
 };
 

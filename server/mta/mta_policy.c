@@ -9,6 +9,7 @@
 #include "server/config/config.h"
 #include "server/front/activity.h"
 #include "server/front/history_note.h"
+#include "server/mta/mta_forwards.h"
 #include "server/mta/mta_private.h"
 #include "server/mta/mta_recipient.h"
 #include "server/mta/mta_submission.h"
@@ -26,11 +27,10 @@ struct policy_session {
 	struct dialog dialog; /* first */
 	struct mta_recipient recipient;
 	struct mta_submission submission;
+	struct mta_forwards forwards;
 	const char *sender, *address; /* of the request, in the dialog's arena */
 	uint64_t size;
-	bool is_queued, counts_forwards;
-	uint32_t forwards; /* the outside targets that must be counted */
-	struct send_limit *forward_limit;
+	bool is_queued;
 };
 
 static struct policy_session *policy_session_of(void *data)
@@ -118,31 +118,23 @@ static void refuse_full(struct policy_session *s, const struct resolution *r)
 			 "the account is over quota");
 }
 
-static void on_forwards_counted(void *data, enum send_verdict verdict)
+static void on_forwards_checked(void *data, const char *refused)
 {
 	struct policy_session *s = policy_session_of(data);
 
-	s->forward_limit = NULL;
-	if (verdict == SEND_DOMAIN_LIMITED)
-		refuse_recipient(s, "450 4.7.1",
-				 "Too much mail is being forwarded, try again later",
-				 "the domain's aliases have reached their limit");
-	else
+	if (refused == NULL) {
 		answer_action(&s->dialog, MTA_ACCEPTED, "DUNNO");
+		return;
+	}
+	s->address = refused;
+	refuse_recipient(s, "450 4.7.1", "Too much mail is being forwarded, try again later",
+			 "the alias has used its share of the domain's limit");
 }
 
-/* Forwards are counted at RCPT, because the request at the end of a message lists no recipients. */
 static void on_submitter_checked(struct dialog *d, enum mta_outcome outcome, const char *action)
 {
-	struct policy_session *s = policy_session_of(d);
-	const struct send_request request = { .action = SEND_TAKE_ALIASES,
-					      .key = "",
-					      .name = s->address,
-					      .recipients = s->forwards };
-
-	if (outcome == MTA_ACCEPTED && s->forwards > 0)
-		s->forward_limit =
-			send_limit_start(d->client.front, &request, on_forwards_counted, s);
+	if (outcome == MTA_ACCEPTED)
+		mta_forwards_check(&policy_session_of(d)->forwards, on_forwards_checked, d);
 	else
 		answer_action(d, outcome, action);
 }
@@ -151,7 +143,7 @@ static void on_recipient_resolved(void *data, const struct resolution *r)
 {
 	struct policy_session *s = policy_session_of(data);
 
-	s->forwards = s->counts_forwards ? (uint32_t)r->outside_count : 0;
+	mta_forwards_add(&s->forwards, s->address, r, dialog_arena(&s->dialog));
 	s->submission.is_recipient_unknown =
 		r->status == RESOLVER_UNKNOWN && s->recipient.is_hosted;
 	if (r->status == RESOLVER_UNAVAILABLE)
@@ -215,13 +207,14 @@ static bool take_policy(struct dialog *d, struct span in)
 	s->address = arena_strdup(dialog_arena(d), r.recipient);
 	s->size = r.size;
 	s->is_queued = span_is(r.context, "queue");
-	s->counts_forwards = !s->is_queued && span_is(r.state, "RCPT") &&
-			     front_config(d->client.front)->sending.limits_smtp;
+	mta_forwards_prepare(&s->forwards, d->client.front, &r);
 	dialog_wait(d);
-	if (!mta_is_sender_request(&r) && r.recipient.bytes > 0)
+	if (mta_is_sender_request(&r))
+		mta_submission_check(&s->submission, answer_action);
+	else if (r.recipient.bytes > 0)
 		check_recipient(s);
 	else
-		mta_submission_check(&s->submission, answer_action);
+		mta_submission_check(&s->submission, on_submitter_checked);
 	return true;
 }
 
@@ -231,7 +224,7 @@ static void on_policy_closed(struct dialog *d, enum conn_end why)
 
 	(void)why;
 	mta_recipient_drop(&s->recipient);
-	send_limit_drop(&s->forward_limit);
+	mta_forwards_drop(&s->forwards);
 	mta_submission_drop(&s->submission);
 	dialog_go_on(d);
 }

@@ -1,6 +1,6 @@
 #include "storage/change/evaluate_sending.h"
 
-#include "storage/base/send_counter.h"
+#include "storage/base/alias_counters.h"
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
@@ -8,27 +8,38 @@
 #include <glib.h>
 #include <string.h>
 
+static bool take_from_counter(struct alias_counters *c, const Tm__CountRecipients *op)
+{
+	const struct send_limits defaults = { { op->hour_max, op->day_max } };
+	const char *alias = strstr(op->domain, ALIAS_COUNTERS_SEPARATOR);
+
+	if (alias == NULL)
+		return send_counter_take(&c->total, op->take, defaults);
+	return alias_counters_take(c, g_ascii_strtoull(alias + 1, NULL, 16), op->take, defaults);
+}
+
 /* Applies the op to a stored counter. Returns false if the recipients would exceed a limit. */
 static bool change_counter(struct evaluation *e, const Tm__CountRecipients *op, struct span stored,
 			   ProtobufCBinaryData *ret)
 {
-	const struct send_limits defaults = { { op->hour_max, op->day_max } };
-	struct send_counter c;
+	struct alias_counters c;
 	struct buf text = { 0 };
 
-	send_counter_parse(stored, e->now, &c);
-	if (op->take > 0 && !send_counter_take(&c, op->take, defaults))
+	alias_counters_parse(stored, e->now, &c);
+	if (op->take > 0 && !take_from_counter(&c, op))
 		return false;
-	send_counter_refund(&c, op->refund);
+	send_counter_refund(&c.total, op->refund);
 	if (op->refuse)
-		(void)send_counter_refuse(&c);
-	if (op->reset)
-		send_counter_reset(&c);
+		(void)send_counter_refuse(&c.total);
+	if (op->reset) {
+		send_counter_reset(&c.total);
+		c.count = 0;
+	}
 	if (op->set_hour_max)
-		c.own[SEND_HOUR] = op->hour_max;
+		c.total.own[SEND_HOUR] = op->hour_max;
 	if (op->set_day_max)
-		c.own[SEND_DAY] = op->day_max;
-	send_counter_put(&c, &text);
+		c.total.own[SEND_DAY] = op->day_max;
+	alias_counters_put(&c, &text);
 	*ret = eval_copy_bytes(e, buf_span(&text));
 	buf_free(&text);
 	return true;
@@ -63,6 +74,7 @@ static enum evaluated count_for_domain(struct evaluation *e, const Tm__CountReci
 	Tm__DirectoryRow empty = TM__DIRECTORY_ROW__INIT;
 
 	change.key = domain_counter_key(e->arena, op->domain);
+	change.key[strcspn(change.key, ALIAS_COUNTERS_SEPARATOR)] = '\0';
 	change.row = eval_directory_row(e, change.key);
 	if (change.row == NULL)
 		change.row = &empty;

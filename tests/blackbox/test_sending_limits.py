@@ -42,7 +42,7 @@ def relay():
 
 @pytest.fixture(scope="module")
 def server(relay):
-    s = serve_mta(extra=OPTIONS % relay.port).start()
+    s = serve_mta('postmaster: "%s", ' % FAR, extra=OPTIONS % relay.port).start()
     yield s
     assert s.stop() == 0
     s.remove()
@@ -214,16 +214,60 @@ def test_aliases_forward_within_a_limit_of_their_own(server, mta):
     add_alias(server.admin, info, joe)
     mta.send([club], simple_mail())
     assert len(delivered(mta)) == 4
-    assert [mta.rcpt(to) for to in (club.upper(), club, info)] == [250, 450, 250]
+    assert [mta.rcpt(to) for to in (club.upper(), info)] == [450, 250]
     with logged_in(mta, joe) as c:
         assert begin(c, joe, club, FAR) == [450, 250]
     assert server.admin.checked("GET", page)["aliases"]["last_refused"]
     assert counts(server.admin, joe) == [0, 0, 0]
-    for change in ("PUT", page, {"day": 12}), ("DELETE", page):
+    for change in ("DELETE", page), ("PUT", page, {"day": 12}):
         server.admin.checked(*change)
-        assert mta.rcpt(club) == 250
+        mta.send([club], simple_mail())
+    assert len(delivered(mta)) == 8
     server.admin.checked("DELETE", "/domains/" + domain)
     wait_until(lambda: server.admin.request("GET", page)[0] == 404)
+
+
+def forwarded(server, domain):
+    return server.admin.checked("GET", "/domains/%s/sending" % domain)["aliases"]["day"]["used"]
+
+
+def test_a_flooded_alias_leaves_room_for_the_others(server, mta):
+    domain, joe, _ = new_domain(server)
+    club, info = "club@" + domain, "info@" + domain
+    add_alias(server.admin, club, FAR, "other@outside.example")
+    add_alias(server.admin, info, joe, FAR)
+    with mta.connect() as c, mta.connect() as slow:
+        assert begin(slow, FAR, joe, club) == [250, 250]
+        for _ in range(5):
+            assert begin(c, FAR, club) == [250]
+            c.rset()
+        assert forwarded(server, domain) == 0
+        assert c.sendmail(FAR, [club, joe, "Club+x@" + domain], simple_mail()) == {}
+        assert slow.data(simple_mail())[0] == 450
+        assert begin(c, FAR, "club+y@" + domain, info, joe) == [450, 250, 250]
+        assert c.data(simple_mail())[0] == 250
+    with logged_in(mta, joe) as c:
+        assert c.sendmail(joe, [info, joe], simple_mail()) == {}
+    assert forwarded(server, domain) == 6
+    assert mta.rcpt("postmaster@" + domain) == 250
+    delivered(mta)
+
+
+def test_a_catch_all_has_one_share_among_many_aliases(server):
+    domain = "many.example"
+    add_domain(server.admin, domain, catch_all=[FAR])
+    server.admin.checked("PUT", "/domains/%s/sending" % domain, {"day": 40})
+    with Policy(server.ports["policy"]) as c:
+        def passes(state, user, instance=""):
+            return c.check(protocol_state=state, recipient=user and "%s@%s" % (user, domain),
+                           instance=instance) == "DUNNO"
+
+        assert sum(passes("RCPT", "x%d" % i, "1.a") for i in range(30)) == 20
+        assert passes("END-OF-MESSAGE", "", "1.a")
+        for i in range(18):
+            add_alias(server.admin, "a%d@%s" % (i, domain), FAR)
+            assert passes("END-OF-MESSAGE", "a%d" % i) and not passes("RCPT", "y")
+    assert forwarded(server, domain) == 38
 
 
 def test_a_restart_neither_ends_nor_revives_a_connection(server, mta):

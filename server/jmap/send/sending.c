@@ -455,9 +455,12 @@ static void submit(struct sending *s, bool is_done)
 		end(s, is_done);
 		return;
 	}
-	const struct send_request request = { SEND_TAKE_DOMAIN, s->account, s->o.name,
-					      s->o.account_id,
-					      (uint32_t)envelope_count(envelope_of(s)) };
+	const struct send_request request = { .action = SEND_TAKE_DOMAIN,
+					      .key = s->account,
+					      .name = s->o.name,
+					      .id = s->o.account_id,
+					      .recipients =
+						      (uint32_t)envelope_count(envelope_of(s)) };
 
 	(void)send_limit_start(s->o.front, &request, on_domain_charged, s);
 }

@@ -30,6 +30,7 @@ hostlist relay_hosts = <; 127.0.0.1 ; ::1
 IS_FOUND = \N^\d+:OK (.*),$\N
 IS_MISSING = \N^\d+:NOTFOUND \N
 IS_ANSWER = \N^\d+:(OK|NOTFOUND) \N
+HAS_OUTSIDE_TARGET = \N:OK .*(?<!\.tidemark\.invalid),\N
 TRY_LATER = Temporary lookup failure, try again later
 
 begin acl
@@ -79,6 +80,8 @@ check_recipient:
   warn    set acl_m_accepted = $acl_m_accepted \
             to${md5:$local_part@$domain}=${quote:${if match{$acl_m_targets}{IS_FOUND}{$1}}}
   require verify = recipient
+  warn    condition = ${if match{$acl_m_targets}{HAS_OUTSIDE_TARGET}}
+          set acl_m_aliases = $acl_m_aliases ${base64:%(address)s} :
   accept
 
 # The client may not have announced the size. A reply to DATA applies to all recipients.
@@ -89,10 +92,13 @@ check_message:
           message = $acl_m_action
 
   # The login may have ended since RCPT. The recipients now count toward the sending limits.
-  accept  !authenticated = *
-  warn    set acl_m_action = %(check_sender)s
+  warn    set acl_m_action = DUNNO
+          authenticated = *
+          set acl_m_action = %(check_sender)s
           condition = ${if eq{$acl_m_action}{DUNNO}}
           set acl_m_action = %(count_recipients)s
+  warn    set acl_m_action = ${reduce{$acl_m_aliases}{$acl_m_action}\
+            {${if !eq{$value}{DUNNO}{$value}{%(count_forwards)s}}}}
   deny    condition = ${if match{$acl_m_action}{^5}}
           message = $acl_m_action
   defer   condition = ${if !eq{$acl_m_action}{DUNNO}}
@@ -285,6 +291,9 @@ def configuration(settings: Settings, services: Services) -> str:
         "check_sender": policy(services, "policy_context=submission", *SUBMITTER),
         "check_limits": policy(services, "protocol_state=RCPT", *SUBMITTER),
         "count_recipients": policy(services, "protocol_state=END-OF-MESSAGE", *SUBMITTER),
+        "count_forwards": policy(services, "protocol_state=END-OF-MESSAGE",
+                                 "recipient=${base64d:$item}"),
+        "address": ADDRESS,
         "log_in": log_in(services),
         "lmtp": lmtp_transport(services.lmtp),
     } + authenticators(settings, services.sasl)
