@@ -35,7 +35,8 @@ void mta_forwards_prepare(struct mta_forwards *f, struct front *front,
 	if (r->instance.bytes == 0 || instance != f->instance ||
 	    (is_at_end && r->recipient.bytes > 0))
 		mta_forwards_drop(f);
-	keep_forwards(f, f->allowed);
+	else
+		keep_forwards(f, f->allowed);
 	f->front = front;
 	f->instance = instance;
 	f->is_at_rcpt = is_limited && span_is(r->state, "RCPT");

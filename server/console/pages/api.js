@@ -31,8 +31,8 @@ export function setSession(value, notice = '') {
   events.dispatchEvent(new CustomEvent('session', { detail: notice }));
 }
 
-// Browsers resolve the segments "." and ".." even if they are encoded, and nginx does so within
-// a name that has slashes. That would send the request to another resource.
+// Browsers resolve the segments "." and ".." even if they are encoded, and nginx does so
+// within a name that has slashes. That would send the request to another resource.
 const fitsInPath = name => !/(^|\/)\.{0,2}(\/|$)/.test(name);
 
 // A template tag for paths with names in them.
