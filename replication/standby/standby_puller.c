@@ -12,8 +12,9 @@
 
 enum {
 	RESPONSE_MIN_BYTES = 32 << 10,
-	RESPONSE_MILLISECONDS = 1000,  /* that a response should take */
-	SNAPSHOTS_MILLISECONDS = 2000, /* in each round */
+	RESPONSE_MILLISECONDS = 1000,  /* that a response should take, after the round trip */
+	ENTRIES_MILLISECONDS = 5000,   /* in each round */
+	SNAPSHOTS_MILLISECONDS = 2000, /* likewise */
 	TRANSFERS_MAX = 8,
 	QUEUED_MAX_BYTES = 128 << 20, /* of entries, for each transfer */
 	DAMAGE_SCAN_MILLISECONDS = 10 * 60 * 1000,
@@ -60,8 +61,9 @@ static const Tm__StandbyResponse *send_reads(struct puller *p, Tm__StandbyReques
 	const Tm__StandbyResponse *response = standby_link_call(p->link, request, a);
 	uint64_t took_ms = clock_boot_ms() - began_ms;
 
+	took_ms -= MIN(took_ms, p->round_trip_ms);
 	if (response == NULL || took_ms > UINT64_C(3) * RESPONSE_MILLISECONDS)
-		p->response_bytes = MAX(p->response_bytes / 4, RESPONSE_MIN_BYTES);
+		p->response_bytes = MAX(p->response_bytes / 2, RESPONSE_MIN_BYTES);
 	else if (took_ms < RESPONSE_MILLISECONDS && a->used_bytes >= p->response_bytes / 2)
 		p->response_bytes = MIN(p->response_bytes * 2, STANDBY_RESPONSE_MAX_BYTES);
 	return response;
@@ -141,15 +143,19 @@ static int take_entries(struct puller *p, const Tm__StandbyAnswer *answer)
 	return rc;
 }
 
-static int pull_entries(struct puller *p, const Tm__SyncPoint *point)
+/* Clears the target once all its entries have arrived. */
+static int pull_entries(struct puller *p)
 {
 	static const struct read_kind entries = { TM__READ_STANDBY__KIND__ENTRIES, prepare_entries,
 						  take_entries };
+	uint64_t end_ms = clock_boot_ms() + ENTRIES_MILLISECONDS;
 	int rc = 1;
 
-	while (rc > 0)
-		rc = pull(p, &entries, point);
-	return rc;
+	while (rc > 0 && clock_boot_ms() < end_ms)
+		rc = pull(p, &entries, p->target);
+	if (rc == 0)
+		p->target = NULL;
+	return MIN(rc, OK);
 }
 
 /* ---- snapshots ---- */
@@ -294,10 +300,23 @@ static int accept_point(struct puller *p, const Tm__StandbyResponse *r)
 	return c->state->history == 0 ? standby_copy_save(c, &next) : OK;
 }
 
+static int approach_target(struct puller *p)
+{
+	Tm__SyncPoint *point = p->target;
+	int rc = pull_entries(p);
+
+	if (rc == OK)
+		rc = pull_snapshots(p);
+	if (rc == OK)
+		rc = standby_copy_advance(p->copy, point, p->target_asked_ms);
+	return rc == OK && p->eraser != NULL ? serve_erasures(p, point) : rc;
+}
+
 static int run_round(struct puller *p)
 {
 	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
 	int64_t asked_ms = (int64_t)(clock_real_us() / 1000);
+	uint64_t began_ms = clock_boot_ms();
 
 	request.kind = TM__STANDBY_REQUEST__KIND__POINT;
 	request.report = &p->report;
@@ -305,18 +324,19 @@ static int run_round(struct puller *p)
 
 	if (response == NULL)
 		return fail(p, p->link->error);
+	p->round_trip_ms = clock_boot_ms() - began_ms;
 	p->problem[0] = '\0';
 	int rc = accept_point(p, response);
 
 	if (rc < 0)
 		return rc;
 	find_damage(p);
-	rc = pull_entries(p, response->point);
-	if (rc == OK)
-		rc = pull_snapshots(p);
-	if (rc == OK)
-		rc = standby_copy_advance(p->copy, response->point, asked_ms);
-	return rc == OK && p->eraser != NULL ? serve_erasures(p, response->point) : rc;
+	if (p->target == NULL) {
+		arena_reset(&p->target_arena);
+		p->target = arena_copy_message(&p->target_arena, &response->point->base);
+		p->target_asked_ms = asked_ms;
+	}
+	return approach_target(p);
 }
 
 int puller_round(struct puller *p)
@@ -340,11 +360,13 @@ void puller_init(struct puller *p)
 	p->response_bytes = SNAPSHOT_PIECE_BYTES;
 	p->tickets = mem_zalloc(p->copy->count, sizeof(*p->tickets));
 	arena_init(&p->arena);
+	arena_init(&p->target_arena);
 	update_report(p);
 }
 
 void puller_free(struct puller *p)
 {
 	arena_free(&p->arena);
+	arena_free(&p->target_arena);
 	free(p->tickets);
 }

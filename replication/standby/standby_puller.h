@@ -1,12 +1,13 @@
 /* standby_puller.h: brings the standby's copy up to date, one round at a time. A round
  *
  *   1  reports the standby's state, and gets a point,
- *   2  fetches all partitions' entries up to it,
+ *   2  fetches all partitions' entries up to it, for a few seconds at most,
  *   3  continues the snapshots for a moment, and
  *   4  moves the copy to the point if nothing is missing.
  *
- * A round that fails keeps what it has received. Responses grow and shrink with the link's speed,
- * so that they also get through a slow link that often breaks.
+ * A round that fails keeps what it has received, and the next one continues toward the same point,
+ * because a slow link that often breaks would never reach the newest. Responses grow and shrink
+ * with the link's speed.
  *
  * Thread: one that may block. */
 #ifndef REPLICATION_STANDBY_STANDBY_PULLER_H
@@ -28,6 +29,10 @@ struct puller {
 	const Tm__MainSite *site; /* NULL if it has not responded */
 
 	struct arena arena; /* of the round */
+	struct arena target_arena;
+	Tm__SyncPoint *target;   /* whose entries are being fetched, or NULL */
+	int64_t target_asked_ms; /* unix time */
+	uint64_t round_trip_ms;
 	uint32_t response_bytes;
 	uint64_t next_scan_ms;
 	uint64_t erased[STANDBY_ERASURES_MAX];

@@ -18,7 +18,7 @@ enum {
 	RETRY_MICROSECONDS = 200 * 1000,
 	PROBE_MILLISECONDS = 6000,           /* until a main site counts as lost */
 	SWITCH_STALL_MILLISECONDS = 60000,   /* without a response */
-	SWITCH_BACKLOG_MILLISECONDS = 10000, /* the longest round after which the site is stopped */
+	SWITCH_BACKLOG_MILLISECONDS = 10000, /* the longest lag at which the site is stopped */
 };
 
 struct standby_run {
@@ -174,13 +174,14 @@ static int promote(struct standby_run *r)
 static bool advance_switch(struct standby_run *r, struct puller *p, bool *has_asked)
 {
 	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
-	uint64_t began_ms = clock_boot_ms();
 
 	if (puller_round(p) != OK || standby_keep_secret(r->config->data, p->site) != OK)
 		return false;
 	if (standby_switch_is_done(r->copy.state->point, &request.phase))
 		return true;
-	if (!*has_asked && clock_boot_ms() - began_ms > SWITCH_BACKLOG_MILLISECONDS)
+	int64_t lag_ms = (int64_t)(clock_real_us() / 1000) - r->copy.state->asked_ms;
+
+	if (!*has_asked && lag_ms > SWITCH_BACKLOG_MILLISECONDS)
 		return false;
 	if (standby_copy_settle(&r->copy) != OK) { /* a copy that is unusable retires no site */
 		(void)g_strlcpy(p->problem, "cannot write the standby's copy", sizeof(p->problem));
