@@ -35,6 +35,7 @@ static int forget_point(struct standby_copy *c)
 	Tm__StandbyState next = *c->state;
 
 	next.point = NULL;
+	next.installation = NULL;
 	return c->state->point == NULL ? OK : standby_copy_save(c, &next);
 }
 
@@ -203,52 +204,90 @@ int standby_copy_take_rows(struct standby_copy *c, const Tm__StandbyAnswer *answ
 	return staging_take_rows(s, answer);
 }
 
-/* Takes steps 4 to 7 of generation.h. After an error, the pointer may name either generation, so
- * both stay. */
-static int switch_generation(struct standby_copy *c, struct copied_partition *p, struct log_pos at)
+/* SBC2. `sample` is one of the new generations. After a failed installation, it is unknown which
+ * point the rows on the disk belong to. */
+static int record_installation(struct standby_copy *c, Tm__StandbyState *result, struct pgen sample)
 {
-	struct pgen old = p->flush.p, new = p->staging->sink.to;
+	Tm__StandbyInstallation installation = TM__STANDBY_INSTALLATION__INIT;
+	Tm__StandbyState next = *c->state;
 
-	assert(c->state->point == NULL); /* SBC2 */
-	if (p->flush.state != NULL)
-		flusher_unregister(c->db->flusher, &p->flush);
-	int rc = generation_install(c->db->state_kv, new, at);
+	if (next.point == NULL || next.installation != NULL)
+		return forget_point(c);
+	assert(standby_has_reached(result->point, c->held));
+	installation.result = result;
+	installation.partition = sample.partition.v;
+	installation.generation = sample.generation;
+	next.installation = &installation;
+	return standby_copy_save(c, &next);
+}
 
-	if (rc == OK) {
-		submit(p, (struct log_write){ .begin = true, .base = at });
-		rc = standby_copy_sync(c);
-	}
-	if (rc < 0)
-		return rc;
+/* Takes steps 6 and 7 of generation.h. */
+static int use_generation(struct standby_copy *c, struct pgen new, log_seq applied)
+{
+	struct copied_partition *p = &c->partitions[new.partition.v];
+	struct pgen old = p->flush.p;
+
 	store_set_pgen(c->db->store, new);
 	p->flush = (struct flush_partition){ .p = new };
-	p->applied = at.seq;
+	p->applied = applied;
 	p->rows = ROWS_INTACT;
+	p->needs_snapshot = false;
 	delete_generation(c, old);
-	log_info("snapshot installed", LOG_PARTITION(new.partition), LOG_U64("seq", at.seq.v));
+	log_info("snapshot installed", LOG_PARTITION(new.partition), LOG_U64("seq", applied.v));
 	return flusher_register(c->db->flusher, &p->flush);
 }
 
-static int install_ready(struct standby_copy *c)
+/* Takes steps 4 to 7. After an error, the pointers may name either generation, so both stay. */
+static int switch_generations(struct standby_copy *c, const struct pgen *to,
+			      const struct log_pos *at, size_t count)
 {
+	for (size_t i = 0; i < count; i++) {
+		struct flush_partition *flush = &c->partitions[to[i].partition.v].flush;
+
+		if (flush->state != NULL)
+			flusher_unregister(c->db->flusher, flush);
+	}
+	int rc = generations_install(c->db->state_kv, to, at, count);
+
+	for (size_t i = 0; rc == OK && i < count; i++)
+		submit(&c->partitions[to[i].partition.v],
+		       (struct log_write){ .begin = true, .base = at[i] });
+	if (rc == OK)
+		rc = standby_copy_sync(c);
+	for (size_t i = 0; i < count; i++) {
+		if (rc == OK)
+			rc = use_generation(c, to[i], at[i].seq);
+		end_staging(&c->partitions[to[i].partition.v]);
+		if (rc < 0)
+			standby_copy_need_snapshot(c, to[i].partition.v);
+	}
+	return rc;
+}
+
+static int install_ready(struct standby_copy *c, Tm__StandbyState *result)
+{
+	struct pgen *to = mem_zalloc(c->count, sizeof(*to));
+	struct log_pos *at = mem_zalloc(c->count, sizeof(*at));
+	size_t count = 0;
 	int rc = OK;
 
 	for (unsigned i = 0; rc == OK && i < c->count; i++) {
-		struct copied_partition *p = &c->partitions[i];
+		const struct staging *s = c->partitions[i].staging;
 
-		if (p->staging == NULL || !staging_is_ready(p->staging))
+		if (s == NULL || !staging_is_ready(s))
 			continue;
-		rc = row_sink_persist(&p->staging->sink);
-		if (rc == OK)
-			rc = forget_point(c);
-		if (rc == OK) {
-			rc = switch_generation(c, p, c->held[i]);
-			end_staging(p);
-			p->needs_snapshot = false;
-		}
+		to[count] = s->sink.to;
+		at[count++] = c->held[i];
+		rc = row_sink_persist(&s->sink);
 		if (rc < 0)
 			standby_copy_need_snapshot(c, i);
 	}
+	if (rc == OK && count > 0)
+		rc = record_installation(c, result, to[0]);
+	if (rc == OK && count > 0)
+		rc = switch_generations(c, to, at, count);
+	free(to);
+	free(at);
 	return rc;
 }
 
@@ -270,13 +309,13 @@ int standby_copy_advance(struct standby_copy *c, Tm__SyncPoint *point, int64_t a
 	assert(c->writes == 0 && !c->state->diverged);
 	if (!has_reached && !standby_applies_early(c->state->point))
 		return ERR_MISSING;
-	int rc = install_ready(c);
-
 	next.point = point;
 	next.asked_ms = asked_ms;
 	next.history = point->history;
 	next.sums = c->sums;
 	next.n_sums = c->count;
+	int rc = install_ready(c, &next);
+
 	if (rc == OK && has_reached)
 		rc = standby_copy_save(c, &next);
 	if (rc == OK)
@@ -350,8 +389,26 @@ int standby_copy_settle(struct standby_copy *c)
 
 /* ---- life ---- */
 
+/* SBC2. Returns true if an installation was interrupted. */
+static bool load_state(struct standby_copy *c)
+{
+	Tm__StandbyState *state = standby_state_load(c->dir, c->count, &c->arena);
+	const Tm__StandbyInstallation *i = g_steal_pointer(&state->installation);
+
+	c->state = state;
+	if (i == NULL)
+		return false;
+	partition_id sample = { (uint16_t)i->partition };
+
+	if (store_pgen(c->db->store, sample).generation == i->generation) {
+		i->result->diverged = state->diverged;
+		c->state = i->result;
+	}
+	return true;
+}
+
 /* Makes the log continue the rows (S8), and end at the point (SBC1). */
-static int open_partition(struct standby_copy *c, unsigned i)
+static int open_partition(struct standby_copy *c, unsigned i, bool was_installing)
 {
 	struct copied_partition *p = &c->partitions[i];
 	const Tm__SyncPoint *point = c->state->point;
@@ -370,9 +427,13 @@ static int open_partition(struct standby_copy *c, unsigned i)
 	} else {
 		rc = forget_point(c);
 	}
-	p->write = (struct log_write){
-		.begin = d.seam != SEAM_FINE, .base = d.applied, .cut = true, .cut_to = c->held[i]
-	};
+	/* After a resync, the old log may seem to fit the new rows. */
+	bool is_obsolete = was_installing && c->held[i].seq.v == p->applied.v;
+
+	p->write = (struct log_write){ .begin = d.seam != SEAM_FINE || is_obsolete,
+				       .base = d.applied,
+				       .cut = true,
+				       .cut_to = c->held[i] };
 	return rc;
 }
 
@@ -386,7 +447,8 @@ int standby_copy_start(struct standby_copy *c)
 	c->sums = mem_zalloc(c->count, sizeof(*c->sums));
 	(void)sem_init(&c->written, 0, 0);
 	arena_init(&c->arena);
-	c->state = standby_state_load(c->dir, c->count, &c->arena);
+	bool was_installing = load_state(c);
+
 	for (partition_id id = { 0 }; rc == OK && id.v < c->count; id.v++) {
 		struct copied_partition *p = &c->partitions[id.v];
 		struct log_bounds bounds;
@@ -395,7 +457,7 @@ int standby_copy_start(struct standby_copy *c)
 		p->copy = c;
 		p->adopted = bounds.adopted;
 		p->flush.p = store_pgen(c->db->store, id);
-		rc = open_partition(c, id.v);
+		rc = open_partition(c, id.v, was_installing);
 	}
 	if (rc == OK)
 		rc = db_start(c->db);
@@ -403,6 +465,8 @@ int standby_copy_start(struct standby_copy *c)
 		submit(&c->partitions[i], c->partitions[i].write);
 	if (rc == OK)
 		rc = standby_copy_sync(c);
+	if (rc == OK && was_installing)
+		rc = standby_copy_save(c, c->state);
 	if (rc == OK)
 		rc = apply_logs(c);
 	for (unsigned i = 0; rc == OK && c->state->resync && i < c->count; i++)

@@ -4,7 +4,8 @@
  *
  *   SBC1  While the state has a point, each partition's rows end at or before it, and its log
  *        reaches it. A start verifies this, and truncates the logs there.
- *   SBC2  The state has no point while snapshots are installed, so a crash cannot hide a mixture.
+ *   SBC2  The snapshots of a point are installed in one write. Meanwhile the state has both points,
+ *        and a start chooses the one that the rows belong to.
  *
  * Thread: the puller's. All functions may block. */
 #ifndef REPLICATION_STANDBY_STANDBY_COPY_H

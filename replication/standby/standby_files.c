@@ -54,6 +54,12 @@ static bool fits(const Tm__StandbyState *s, unsigned partitions)
 				    s->point->n_versions == partitions && s->n_sums == partitions);
 }
 
+static bool installation_fits(const Tm__StandbyInstallation *i, unsigned partitions)
+{
+	return i == NULL ||
+	       (i->partition < partitions && i->result != NULL && fits(i->result, partitions));
+}
+
 Tm__StandbyState *standby_state_load(const char *dir, unsigned partitions, struct arena *a)
 {
 	char path[PATH_MAX], *at = NULL;
@@ -66,7 +72,8 @@ Tm__StandbyState *standby_state_load(const char *dir, unsigned partitions, struc
 		state = decode_arena(&tm__standby_state__descriptor, a,
 				     span_of(at + SUM_BYTES, bytes - SUM_BYTES));
 	g_free(at);
-	if (state == NULL || !fits(state, partitions)) {
+	if (state == NULL || !fits(state, partitions) ||
+	    !installation_fits(state->installation, partitions)) {
 		state = arena_alloc(a, sizeof(*state));
 		tm__standby_state__init(state);
 	}

@@ -113,21 +113,37 @@ static int pointer_check(struct kv *state, partition_id p, struct span value)
 	return rc;
 }
 
-int generation_install(struct kv *state, struct pgen to, struct log_pos pos)
+int generations_install(struct kv *state, const struct pgen *to, const struct log_pos *pos,
+			size_t count)
 {
 	uint8_t at[GENERATION_POINTER_MAX_BYTES];
-	struct generation_pointer pointer = { to.generation, true, pos };
-	struct span value = span_of(at, generation_pointer_put(at, &pointer));
-	int rc = pointer_write(state, to.partition, value);
+	struct kv_batch *b = kv_batch_new(state);
+	struct span value = { 0 };
+	struct key k;
 
+	assert(count > 0);
+	for (size_t i = 0; i < count; i++) {
+		struct generation_pointer pointer = { to[i].generation, true, pos[i] };
+
+		value = span_of(at, generation_pointer_put(at, &pointer));
+		kv_batch_put(b, KV_SMALL, key_pointer(&k, to[i].partition), value);
+	}
+	int rc = kv_write(state, b, false);
+
+	kv_batch_free(&b);
 	CRASH_POINT("install.pointer");
 	if (rc == OK)
 		rc = kv_flush(state); /* S7: all families at once */
 	if (rc == OK)
-		rc = pointer_check(state, to.partition, value);
+		rc = pointer_check(state, to[count - 1].partition, value);
 	if (rc == OK)
 		CRASH_POINT("install.flushed");
 	return rc;
+}
+
+int generation_install(struct kv *state, struct pgen to, struct log_pos pos)
+{
+	return generations_install(state, &to, &pos, 1);
 }
 
 /* ---- deleting ---- */

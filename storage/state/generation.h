@@ -44,6 +44,9 @@ int generation_applied(struct kv *state, const struct kv_snapshot *s, struct pge
 /* Rows under `to` become the state of this partition as of `pos`, durably when this returns OK.
  * Whatever it returns, it can be called again. ERR_NO_SPACE: later. */
 int generation_install(struct kv *state, struct pgen to, struct log_pos pos);
+/* Does the same for at least one partition. A crash leaves all or none installed. */
+int generations_install(struct kv *state, const struct pgen *to, const struct log_pos *pos,
+			size_t count);
 /* Makes `p` the valid generation in a store that is not in use yet. It does not flush. */
 int generation_select(struct kv *state, struct pgen p);
 /* Delete all rows under `p`, durably when this returns OK; it is nobody's any more. ERR_NO_SPACE:
