@@ -6,11 +6,13 @@
 #include "server/admin/routes/open_pages.h"
 #include "server/admin/routes/scrub_route.h"
 #include "server/main/cold_setup.h"
+#include "server/main/encryption.h"
 #include "server/main/secret.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
 #include "server/standby/standby_status.h"
 #include "server/status/erasure_metrics.h"
+#include "server/status/node_metrics.h"
 #include "server/status/process_metrics.h"
 #include "server/status/scrub_status.h"
 #include "server/status/systemd.h"
@@ -277,6 +279,8 @@ static void open_maintenance(struct standby_server *s)
 	server_set_scrub(s->config, n);
 	server_set_erasure(s->config, n);
 	process_metrics_register(s->metrics);
+	disk_metrics_register(s->metrics, n);
+	encryption_metrics_register(s->metrics, s->config);
 	scrub_metrics_register(s->metrics, n);
 	erasure_metrics_register(s->metrics, n->eraser);
 	metrics_collector(s->metrics, collect_metrics, s);

@@ -209,6 +209,13 @@ struct row {
 	double (*value)(void *data);
 };
 
+static const struct row disk_rows[] = {
+	{ METRIC_GAUGE, "tidemark_disk_free_bytes",
+	  "Free space on the disk of the data directory, excluding the reserve.", room_free_bytes },
+	{ METRIC_GAUGE, "tidemark_disk_total_bytes", "Size of the disk of the data directory.",
+	  room_total_bytes },
+};
+
 static const struct row node_rows[] = {
 	{ METRIC_COUNTER, "tidemark_log_batches_total",
 	  "Batches written to the log, one fsync each.", log_batches },
@@ -222,10 +229,6 @@ static const struct row node_rows[] = {
 	{ METRIC_COUNTER, "tidemark_log_full_retries_total",
 	  "Log writes retried because the disk was full.", log_full_retries },
 	{ METRIC_GAUGE, "tidemark_log_full", "1 while the disk is full, otherwise 0.", log_full },
-	{ METRIC_GAUGE, "tidemark_disk_free_bytes",
-	  "Free space on the disk of the data directory, excluding the reserve.", room_free_bytes },
-	{ METRIC_GAUGE, "tidemark_disk_total_bytes", "Size of the disk of the data directory.",
-	  room_total_bytes },
 	{ METRIC_GAUGE, "tidemark_disk_reserve_bytes",
 	  "Space reserved for deletions on a full disk; 0 while it is released.",
 	  room_reserve_bytes },
@@ -345,9 +348,15 @@ static void count_ops(struct metrics *m, struct node *n)
 					"over quota. Rises steadily if a client keeps retrying.");
 }
 
+void disk_metrics_register(struct metrics *m, struct node *n)
+{
+	add(m, disk_rows, sizeof(disk_rows) / sizeof(disk_rows[0]), n);
+}
+
 void node_metrics_register(struct metrics *m, struct node *n, struct net *net)
 {
 	add(m, node_rows, sizeof(node_rows) / sizeof(node_rows[0]), n);
+	disk_metrics_register(m, n);
 	add(m, net_rows, sizeof(net_rows) / sizeof(net_rows[0]), net);
 	count_ops(m, n);
 	workpool_measure(n->readers, m);

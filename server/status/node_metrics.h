@@ -9,5 +9,7 @@ struct node;
 
 /* `n` and `net` outlive the metrics' last rendering. */
 void node_metrics_register(struct metrics *m, struct node *n, struct net *net);
+/* Registers only the disk's size and free space, which need nothing but n->db. */
+void disk_metrics_register(struct metrics *m, struct node *n);
 
 #endif
