@@ -130,6 +130,8 @@ def test_two_machines_switch_there_and_back_and_survive_a_disaster(make_site):  
     add_standby(1, 2, "--advertise 10.0.0.2")
     assert "is a standby" in site.sh(2, "ops/node init --advertise 10.0.0.2", fails=True)
     assert "main site is running" in site.sh(2, "ops/standby promote", fails=True)
+    assert "command is running" in site.sh(
+        2, "flock /run/tidemark-node.lock ops/standby promote --force", fails=True)
     assert last_line(2, "ops/standby switch")["lossless"]
     add_standby(2, 1)
     site.sh(1, "ops/standby resync && ops/standby switch")

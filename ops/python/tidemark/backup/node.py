@@ -131,7 +131,7 @@ def copy_of(admin: Admin) -> Iterator[Copy]:
     try:
         path = str(admin.ask("GET", "/copy")["directory"])
     except AdminError as e:
-        if e.status == 404:
+        if e.status == 404 and "is a standby" not in str(e):
             raise Trouble("the running server is an older version that does not support backups; "
                           "restart the server to run the installed version") from e
         if e.status == 0:

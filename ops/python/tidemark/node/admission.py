@@ -31,6 +31,7 @@ from tidemark.process import is_alive
 from tidemark.node.services import Services
 from tidemark.waiting import wait_for
 
+STANDBY_TOKEN = re.compile(r"[^/\s]+:[0-9]+/[0-9a-f]{64}")
 TOKEN = re.compile(r"([^/]+:[0-9]+)/([A-Za-z0-9_-]{22})\.([A-Za-z0-9_-]{43})")
 VALID_SECONDS = 3600
 OPEN_SECONDS, CLOSE_SECONDS = 20, 60
@@ -153,6 +154,8 @@ class Token:
 
 
 def read_token(text: str, verb: str) -> Token:
+    if STANDBY_TOKEN.fullmatch(text):
+        raise Usage("%s: this token is for `ops/node join --standby`" % verb)
     found = TOKEN.fullmatch(text)
     if found is None:
         raise Usage("%s: '%s' is not a valid token" % (verb, text))

@@ -3,24 +3,26 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from tidemark.admin import Json
 from tidemark.cli.parser import Given
 from tidemark.machine import Machine, as_user, make_folder, read, write
 from tidemark.messages import Trouble, Usage, print_json, say
 from tidemark.node import jmap
+from tidemark.node.admission import STANDBY_TOKEN
 from tidemark.node.anew import check_address
 from tidemark.node.init import begin_cluster
 from tidemark.node.installing import install_all, install_service
 from tidemark.node.invitation import Invitation
 from tidemark.node.leaving import forget_cluster, put_data_aside
+from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
 from tidemark.standby.report import moment
 
-TOKEN = re.compile(r"[^/\s]+:[0-9]+/[0-9a-f]{64}")
 ADDRESS_FILE = "standby-advertise"
 
 
@@ -58,7 +60,7 @@ def register(node: Node, said: Said) -> None:
                       "retired. If you no longer need that mail here, first run: systemctl stop "
                       "tidemarkd; mv %s %s.old" % (machine.data, machine.data))
     Invitation(machine, said).read()
-    if not TOKEN.fullmatch(said.token):
+    if not STANDBY_TOKEN.fullmatch(said.token):
         raise Usage("join: this is not a token of `ops/standby token`")
     jmap.choose(machine.config, said)
     make_room(node)
@@ -96,13 +98,18 @@ def join(node: Node, said: Said) -> int:
 
 # ---- actions that need the service stopped
 
-def local_standby() -> Node:
+@contextmanager
+def local_standby() -> Iterator[Node]:
+    """Does not wait for another command, because a promotion must not follow a failed switch."""
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")
     machine = Machine()
-    if not machine.is_standby():
-        raise Trouble("this machine is not a standby")
-    return Node(machine)
+    with one_at_a_time(machine, seconds=0):
+        if not machine.is_standby():
+            raise Trouble("this machine is not a standby. If a takeover was interrupted, complete "
+                          "it with `ops/node restart`, or for a cluster with `ops/node init "
+                          "--advertise ADDRESS`")
+        yield Node(machine)
 
 
 def run_stopped(node: Node, action: str) -> Json:
@@ -115,8 +122,7 @@ def run_stopped(node: Node, action: str) -> Json:
         raise
 
 
-def take_over(given: Given, action: str) -> None:
-    node = local_standby()
+def take_over(node: Node, given: Given, action: str) -> None:
     address = given.advertise or read(node.machine.file(ADDRESS_FILE))
     if address:
         check_address(address)
@@ -137,15 +143,18 @@ def take_over(given: Given, action: str) -> None:
 
 
 def switch(given: Given) -> None:
-    take_over(given, "switch")
+    with local_standby() as node:
+        say("catching up with the main site, which keeps working until the lag is small")
+        take_over(node, given, "switch")
 
 
 def promote(given: Given) -> None:
-    take_over(given, "force-promote" if given.force else "promote")
+    with local_standby() as node:
+        take_over(node, given, "force-promote" if given.force else "promote")
 
 
 def resync(_: Given) -> None:
-    node = local_standby()
-    run_stopped(node, "resync")
-    node.start()
+    with local_standby() as node:
+        run_stopped(node, "resync")
+        node.start()
     say("the standby is copying all partitions again; see `ops/standby status`")
