@@ -187,6 +187,40 @@ def test_an_incomplete_copy_is_not_promoted(main, make_site):
     assert bodies(standby.connect("ann")) == stored
 
 
+@pytest.mark.parametrize("crash_at", [
+    "install.flushed", pytest.param("install.pointer", marks=pytest.mark.slow)])
+def test_a_crash_while_snapshots_are_installed_leaves_a_complete_copy(main, standby, crash_at):
+    if not with_hooks():
+        pytest.skip("the binary has no crash points")
+    old = store(main, "ann", SMALL)
+    standby.wait_synced()
+    standby.stop()
+    for name in USERS:
+        store(main, name, SMALL)
+    new = messages(main.connect)
+    standby.succeed("resync")
+    assert standby.act("switch", TIDEMARK_CRASH_AT=crash_at).returncode == -signal.SIGKILL
+    main.kill()
+    take_over(standby, "promote")
+    assert messages(standby.connect) in ([new] if crash_at == "install.flushed" else [old, new])
+    assert standby.stop() == 0
+    assert_consistent(standby.data)
+
+
+@pytest.mark.slow
+def test_the_copy_advances_although_no_connection_carries_the_backlog(main, standby):
+    """More mail arrives before each connection than that connection will carry."""
+    def find_port():
+        store(main, "ann", *[20000] * 10)
+        return standby_port(main.logs)
+    standby.stop()
+    main.link.find_port, main.link.breaks_after = find_port, 190000
+    now_ms = time.time() * 1000
+    standby.start()
+    wait_until(lambda: standby.status()["synced_ms"] > now_ms or main.link.breaks > 60, step=0.1)
+    assert standby.status()["synced_ms"] > now_ms
+
+
 def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby, make_site):
     main.admin.add("gone", PASSWORD)
     with main.connect("gone") as c:
@@ -264,6 +298,7 @@ def test_tokens_status_and_removal(main, standby, make_site):
     assert port.request("POST", "/standby/pull", "x" * 100)[0] == 403
     assert [port.request("GET", path)[0] for path in ("/accounts", "/metrics")] == [404, 404]
     assert standby.admin.request("POST", "/accounts", {"name": "x"})[0] == 404
+    assert "is a standby" in run_command(standby.admin, "backup", "--to", main.path("b")).stderr
     with open(main.path("token"), "w") as f:
         f.write(main.admin.checked("POST", "/tokens", {"name": "x", "rights": "all"})["token"])
     assert Admin(standby.host, standby.admin.port, f.name).request("GET", "/standby")[0] == 401
@@ -271,6 +306,7 @@ def test_tokens_status_and_removal(main, standby, make_site):
     wait_until(lambda: main.status()["state"] == "following")
     assert "standby: following; lag " in run_command(main.admin, "node", "status").stderr
     assert run_command(standby.admin, "standby", "status").returncode == 0
+    assert {"tidemark_disk_free_bytes", "tidemark_disk_encrypted"} <= set(standby.admin.metrics())
     standby.stop()
     restart(main)
     absent = run_command(main.admin, "standby", "status")
