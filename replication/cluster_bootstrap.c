@@ -224,13 +224,46 @@ static int attempt_bootstrap(struct bootstrap *b)
 	return ERR_BUSY;
 }
 
-static int repeat_attempts(struct bootstrap *b)
+/* This node does not answer that it is empty, so the other peers wait, and then join. */
+static int attempt_with_data(struct bootstrap *b)
+{
+	const struct bootstrap_options *o = b->options;
+	struct db_identity id;
+	struct cluster_setup setup = { .options = o->cluster,
+				       .dir = o->dir,
+				       .cluster = id.cluster };
+	struct etcd_survey s;
+
+	buf_reset(&b->why);
+	if (!identity_has_data(o->dir) || !has_identity(o->dir, &id)) {
+		buf_printf(&b->why, "%s is not the data directory of a standalone server", o->dir);
+		return ERR_BAD_INPUT;
+	}
+	if (!is_initial_peer(b, b->address)) {
+		buf_printf(&b->why, "%s is not in cluster.initial-peers", b->address);
+		return ERR_BAD_INPUT;
+	}
+	int rc = survey_etcd(b, &s);
+
+	if (rc == OK && s.used[0] != '\0') {
+		buf_printf(&b->why, "etcd is not empty: it has the cluster %s", s.used);
+		return ERR_EXISTS;
+	}
+	if (rc == OK)
+		rc = cluster_create(&setup, 1, id.partitions, &b->why);
+	if (rc == OK)
+		log_info("created the cluster", LOG_STR("cluster", id.cluster),
+			 LOG_U64("nodes", 1));
+	return rc;
+}
+
+static int repeat_attempts(struct bootstrap *b, int (*attempt)(struct bootstrap *b))
 {
 	struct buf logged = { 0 };
 	uint64_t remind_ms = 0;
 	int rc;
 
-	while ((rc = attempt_bootstrap(b)) == ERR_BUSY || rc == ERR_TIMED_OUT) {
+	while ((rc = attempt(b)) == ERR_BUSY || rc == ERR_TIMED_OUT) {
 		if (clock_boot_ms() >= remind_ms ||
 		    !span_eq(buf_span(&logged), buf_span(&b->why))) {
 			log_warn("waiting to create or join a cluster",
@@ -254,12 +287,13 @@ int cluster_bootstrap(const struct bootstrap_options *o)
 	char boots[BOOTS_MAX_BYTES];
 
 	/* A directory that cannot be read is not empty. The start reports what is wrong with it. */
-	if (identity_has_data(o->dir) || identity_boots(o->dir, boots) != OK || boots[0] != '\0')
+	if (!o->keeps_data &&
+	    (identity_has_data(o->dir) || identity_boots(o->dir, boots) != OK || boots[0] != '\0'))
 		return OK;
 	cluster_address(b.address, o->cluster);
 	b.peers = sorted_peers(o);
 	b.peer_list = g_strjoinv(" ", b.peers);
-	int rc = repeat_attempts(&b);
+	int rc = repeat_attempts(&b, o->keeps_data ? attempt_with_data : attempt_bootstrap);
 
 	if (rc != OK && rc != ERR_CLOSED)
 		log_error("cannot create or join a cluster", LOG_SPAN("why", buf_span(&b.why)),

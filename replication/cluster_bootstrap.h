@@ -11,12 +11,14 @@ struct bootstrap_options {
 	const char *const *peers; /* HOST or HOST:PORT; at least one */
 	unsigned peer_count;
 	unsigned partitions; /* of a new cluster */
+	/* Found a cluster of one node with the standalone data in `dir`, if etcd is empty. */
+	bool keeps_data;
 	/* Sleeps between two attempts. Returns false if the process must stop. */
 	bool (*pause)(void);
 };
 
-/* Returns OK when the node can start, and immediately if it has data. Returns ERR_CLOSED if pause()
- * has ended the wait. It logs what it waits for, and all other errors. */
+/* Returns OK when the node can start; without keeps_data, immediately if it has data. Returns
+ * ERR_CLOSED if pause() has ended the wait. It logs what it waits for, and all other errors. */
 int cluster_bootstrap(const struct bootstrap_options *o);
 
 #endif

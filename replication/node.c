@@ -92,7 +92,8 @@ static int check_company(const struct node *n, struct buf *why)
 			     "configuration has no `cluster` section"
 			   : "the data directory belongs to a standalone node (%u of %s), but the "
 			     "configuration has a `cluster` section; run `tidemark node init "
-			     "--advertise ADDRESS` to make this node the first node of a cluster",
+			     "--advertise ADDRESS` to make this node the first node of a cluster, "
+			     "or with cluster.initial-peers, `tidemarkd --found-cluster`",
 		   id->node, id->cluster);
 	return ERR_BAD_INPUT;
 }

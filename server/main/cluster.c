@@ -8,6 +8,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <glib.h>
 #include <netdb.h>
 #include <signal.h>
 #include <stdio.h>
@@ -43,8 +44,13 @@ static int check_readable(const struct config *c, const char *name, const struct
 
 	if (f->file == NULL || access(f->file, R_OK) == 0)
 		return OK;
+	const char *why = strerrordesc_np(errno);
+
 	config_put_place(errors, name, at);
-	buf_printf(errors, "%s: cannot read %s: %s\n", f->option, f->file, strerrordesc_np(errno));
+	if (g_regex_match_simple("^[^/]*([[:xdigit:]]{64}|-----BEGIN)", f->file, 0, 0))
+		buf_printf(errors, "%s: must be the name of a file, not its content\n", f->option);
+	else
+		buf_printf(errors, "%s: cannot read %s: %s\n", f->option, f->file, why);
 	return ERR_BAD_INPUT;
 }
 
@@ -149,7 +155,7 @@ static bool pause_unless_stopped(void)
 	return sigtimedwait(&stop, NULL, &pause) < 0;
 }
 
-int cluster_await_identity(const struct config *c)
+int cluster_await_identity(const struct config *c, bool keeps_data)
 {
 	struct node_cluster_options options;
 	struct buf why = { 0 };
@@ -165,6 +171,7 @@ int cluster_await_identity(const struct config *c)
 			.peers = c->cluster.initial_peers.at,
 			.peer_count = (unsigned)c->cluster.initial_peers.count,
 			.partitions = (unsigned)c->partitions,
+			.keeps_data = keeps_data,
 			.pause = pause_unless_stopped });
 	else
 		log_error("cannot load the cluster key", LOG_SPAN("why", buf_span(&why)));

@@ -19,7 +19,7 @@ int cluster_keys(const struct config *c, struct seal_keys *ret, unsigned *ret_ge
 
 /* Runs cluster_bootstrap() if there are initial peers. SIGTERM and SIGINT must be blocked, and end
  * the wait with ERR_CLOSED. */
-int cluster_await_identity(const struct config *c);
+int cluster_await_identity(const struct config *c, bool keeps_data);
 
 struct cluster_request {
 	const char *cluster; /* uuid */

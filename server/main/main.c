@@ -60,6 +60,9 @@ static const char usage[] =
 	"       tidemarkd --config FILE --join UUID [--node ID]\n"
 	"                   join a cluster as a new node, or as node ID if that node has never\n"
 	"                   run (both commands print the node's ID and are safe to repeat)\n"
+	"       tidemarkd --config FILE --found-cluster\n"
+	"                   create a cluster in an empty etcd from this node's standalone or\n"
+	"                   restored data; the other cluster.initial-peers then join it\n"
 	"       tidemarkd --config FILE --restored [--uidvalidity-above N] [--whole]\n"
 	"                   run this once after restoring the data directory from a backup,\n"
 	"                   before you start the server. Every mailbox gets a new UIDVALIDITY,\n"
@@ -90,8 +93,9 @@ static const char usage[] =
 	"                   a stopped server's data directory\n"
 	"       tidemarkd --config FILE --passwords\n"
 	"                   used by `tidemark restore`: print the password hashes and second\n"
-	"                   factors in a stopped server's data directory, as lines of JSON\n"
-	"\n"
+	"                   factors in a stopped server's data directory, as lines of JSON\n";
+
+static const char usage_options[] =
 	"Environment variables override the file: TIDEMARKD_LOG_LEVEL sets log.level, and so on.\n"
 	"If TIDEMARKD_DATA is set, you can omit --config FILE.\n"
 	"\n"
@@ -122,7 +126,7 @@ struct options {
 	unsigned nodes, partitions, node, above, until;
 	guint64 last_entry;
 	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
-	bool verify_packs;
+	bool verify_packs, found_cluster;
 	struct server_options server;
 };
 
@@ -130,7 +134,7 @@ static int bad_usage(const char *why)
 {
 	struct buf said = { 0 };
 
-	buf_printf(&said, "tidemarkd: %s\n%s", why, usage);
+	buf_printf(&said, "tidemarkd: %s\n%s\n%s", why, usage, usage_options);
 	log_plain(LOG_LEVEL_ERROR, buf_span(&said));
 	buf_free(&said);
 	return EXIT_FAILURE;
@@ -173,6 +177,7 @@ static bool take_cluster_option(int option, const char *value, struct options *o
 	switch (option) {
 	case 'C': o->create = value; return cluster_uuid_is_good(value);
 	case 'J': o->join = value; return cluster_uuid_is_good(value);
+	case 'F': o->found_cluster = true; return true;
 	case 'N': return take_number(value, NODES_AT_ONCE_MAX, &o->nodes);
 	case 'P': return take_number(value, UINT16_MAX - 1, &o->partitions);
 	case 'I': return take_number(value, UINT32_MAX, &o->node);
@@ -246,6 +251,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "collect-after", required_argument, NULL, 'b' },
 		{ "route", required_argument, NULL, 'r' },
 		{ "create-cluster", required_argument, NULL, 'C' },
+		{ "found-cluster", no_argument, NULL, 'F' },
 		{ "nodes", required_argument, NULL, 'N' },
 		{ "partitions", required_argument, NULL, 'P' },
 		{ "join", required_argument, NULL, 'J' },
@@ -494,6 +500,21 @@ static int change_standby(const struct config *config, const char *action)
 	return end(standby_command(config, action, &why), &why);
 }
 
+static int found_with_data(const struct config *config)
+{
+	if (config->cluster.initial_peers.count == 0) {
+		log_error("--found-cluster requires cluster.initial-peers");
+		return EXIT_FAILURE;
+	}
+	if (standby_files_exist(config->data)) {
+		log_error("a standby must take over before it can found a cluster");
+		return EXIT_FAILURE;
+	}
+	(void)block_signals();
+	raise_file_limit();
+	return cluster_await_identity(config, true) == OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 static int run_standby(const struct config *config, const sigset_t *signals)
 {
 	struct standby_server *s = NULL;
@@ -525,7 +546,7 @@ static int run(struct config *config, const struct options *o)
 	if (rc == OK && standby_files_exist(config->data))
 		return run_standby(config, &signals);
 	if (rc == OK)
-		rc = cluster_await_identity(config);
+		rc = cluster_await_identity(config, false);
 	if (rc == ERR_CLOSED)
 		return EXIT_SUCCESS;
 	if (rc == OK)
@@ -558,7 +579,7 @@ int main(int argc, char **argv)
 	if (!parse_options(argc, argv, &o))
 		return bad_options(&o);
 	if (o.help) {
-		(void)printf("%s", usage);
+		(void)printf("%s\n%s", usage, usage_options);
 		return EXIT_SUCCESS;
 	}
 	if (o.version) {
@@ -585,6 +606,7 @@ int main(int argc, char **argv)
 		     : o.replay != NULL                   ? replay(&config, &o)
 		     : o.merge != NULL                    ? merge(&config, o.merge)
 		     : o.standby != NULL                  ? change_standby(&config, o.standby)
+		     : o.found_cluster                    ? found_with_data(&config)
 		     : o.passwords                        ? print_passwords(&config)
 		     : o.verify_packs                     ? pack_audit_main(&config)
 		     : o.restored                         ? mark_restored(&config, &o)
