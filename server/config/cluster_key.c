@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -74,7 +75,9 @@ static bool next_line(struct span *text, struct span *ret)
 	size_t n = end == NULL ? text->bytes : (size_t)(end - text->at);
 	size_t skip = end == NULL ? n : n + 1;
 
-	*ret = span_of(text->at, n > 0 && text->at[n - 1] == '\r' ? n - 1 : n);
+	while (n > 0 && isspace((unsigned char)text->at[n - 1]))
+		n--;
+	*ret = span_of(text->at, n);
 	*text = span_of(text->at + skip, text->bytes - skip);
 	return true;
 }
@@ -86,6 +89,8 @@ int cluster_key_parse(struct span text, const char *name, struct cluster_key *re
 	struct cluster_key key = { 0 };
 	struct span line;
 
+	if (text.bytes >= 3 && memcmp(text.at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
+		text = span_of(text.at + 3, text.bytes - 3);
 	for (; next_line(&text, &line); p.line++) {
 		p.column = 1;
 		if (line.bytes > 0 && line.at[0] != '#' && take_line(line, &key, &p) < 0)

@@ -77,6 +77,18 @@ static void warn_of_wrong_prefix(struct config_reader *r, const char *name)
 	g_free(wrong);
 }
 
+/* Docker Compose removes the quotes in an env file, but Podman and `docker run` pass them on. */
+static const char *unquote(char *value)
+{
+	bool opens = value[0] == '"' || value[0] == '\'';
+	char *end = opens ? strchr(value + 1, value[0]) : NULL;
+
+	if (end == NULL || end[1] != '\0')
+		return value;
+	*end = '\0';
+	return value + 1;
+}
+
 void config_read_environment(struct config_reader *r)
 {
 	const char **names = arena_alloc(&r->c->arena, option_count() * sizeof(*names));
@@ -92,8 +104,9 @@ void config_read_environment(struct config_reader *r)
 			continue;
 		r->variable =
 			arena_strdup(&r->c->arena, span_of(*entry, (size_t)(equals - *entry)));
-		read_variable(r, names,
-			      g_strstrip(arena_strdup(&r->c->arena, span_str(equals + 1))));
+		char *value = arena_strdup(&r->c->arena, span_str(equals + 1));
+
+		read_variable(r, names, unquote(g_strstrip(value)));
 	}
 	r->variable = NULL;
 }

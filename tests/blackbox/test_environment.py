@@ -45,6 +45,12 @@ def test_variables_override_the_file(tmp_path):
     assert "/k.pem" in found["tls.certificates"] and "/packs" in found["cold.stores"]
 
 
+@pytest.mark.parametrize("given, value", [
+    ('"a b"\r', "a b"), ("'a b'", "a b"), ('"a" or "b"', '"a" or "b"'), ('"', '"')])
+def test_quotes_around_a_whole_value_are_removed(given, value):
+    assert values(run({"ABOUT_COMMENT": given}))["about.comment"] == value
+
+
 @pytest.mark.parametrize("variables, message", [
     ({"LOG_LEVL": "x"}, "LOG_LEVL: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
     ({"log_level": "x"}, "log_level: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
@@ -57,6 +63,7 @@ def test_variables_override_the_file(tmp_path):
     ({"MTA_NETWORKS": "10.0.0.256"}, 'MTA_NETWORKS: mta.networks: "10.0.0.256" is not a network'),
     ({"CLUSTER_INITIAL_PEERS": "a:b"}, 'CLUSTER_INITIAL_PEERS: cluster.initial-peers: "a:b"'),
     ({"CLUSTER_ZONE": "a"}, "CLUSTER_ETCD_CA: cluster.etcd-ca: is required"),
+    (CLUSTER | {"CLUSTER_KEY": "1 " + "ab" * 32}, "CLUSTER_KEY: cluster.key: must be the name of"),
     (CLUSTER, "CLUSTER_KEY: cluster.key: cannot read"),
     (CLUSTER | {"CLUSTER_ETCD_PLAIN_HTTP": ""}, "CLUSTER_ETCD: cluster.etcd: an http:// URL"),
     (CLUSTER | {"CLUSTER_ETCD": "https://a:1"}, "CLUSTER_ETCD: cluster.etcd: must have only http"),

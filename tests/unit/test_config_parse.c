@@ -449,10 +449,11 @@ START_TEST(keys_of_a_cluster)
 {
 	struct cluster_key key;
 
-	ck_assert_int_eq(cluster_key_parse(span_str("# two\n\n7 " HEX32 HEX32 "\r\n8 FFFEFDFC" HEX32
-						    "000102030405060708090a0b"),
-					   "k", &key, &errors),
-			 OK);
+	ck_assert_int_eq(
+		cluster_key_parse(span_str("\xef\xbb\xbf# two\n \n7 " HEX32 HEX32
+					   " \r\n8 FFFEFDFC" HEX32 "000102030405060708090a0b"),
+				  "k", &key, &errors),
+		OK);
 	ck_assert_uint_eq(key.count, 2);
 	ck_assert_uint_eq(key.at[0].generation, 7);
 	ck_assert_uint_eq(key.at[0].key[17], 1);
@@ -464,7 +465,7 @@ START_TEST(keys_of_a_cluster)
 	refuse_key("99999999999999999999 " HEX32 HEX32, "k:1:1: the line does not begin");
 	refuse_key("1", "k:1:2: the generation number is not followed by a space");
 	refuse_key("1 " HEX32, "k:1:3: the key does not have 64 digits");
-	refuse_key("1 " HEX32 HEX32 " ", "k:1:3: the key does not have 64 digits");
+	refuse_key("1 " HEX32 HEX32 "0", "k:1:3: the key does not have 64 digits");
 	refuse_key("\n12 " HEX32 "000102030405060708090a0b0c0d0e0g",
 		   "k:2:67: the key contains a character that is not a hexadecimal digit");
 	refuse_key("1 " HEX32 HEX32 "\n1 " HEX32 HEX32,
