@@ -23,7 +23,7 @@ ETCD = "http://127.0.0.1:2379"
 TOKEN = "t" * 40
 DIES_WITH_US = ["setpriv", "--pdeathsig", "KILL"]
 ENTER = ('mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/nsswitch" /etc/nsswitch.conf && '
-         'hostname "$1" && exec unshare --user setpriv --pdeathsig KILL "$2"')
+         'hostname "$1" && shift && exec unshare --user setpriv --pdeathsig KILL "$@"')
 
 
 @contextlib.contextmanager
@@ -77,7 +77,7 @@ class Pods:
                             "--listen-client-urls", ETCD, "--advertise-client-urls", ETCD], {})
         wait_until(self.etcd.is_there, step=0.1)
 
-    def start(self, *pods, env=(), **options):
+    def start(self, *pods, env=(), arguments=(), **options):
         """The pods differ only in their volume and their IP address."""
         for pod in pods:
             ip = self.ip(pod)
@@ -91,7 +91,8 @@ class Pods:
                 cluster_initial_peers="mail-2.mail, mail-0.mail, mail-1.mail")
             variables = {"TIDEMARKD_" + k.upper(): str(v) for k, v in (values | options).items()}
             self.spawn(pod, ["unshare", "--mount", "--uts", "sh", "-c", ENTER, self.folder,
-                             "mail-%d" % pod, binary()], {**os.environ, **variables, **dict(env)})
+                             "mail-%d" % pod, binary(), *arguments],
+                       {**os.environ, **variables, **dict(env)})
 
     def kill(self, *names):
         for name in names:

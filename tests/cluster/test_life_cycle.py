@@ -2,6 +2,7 @@
 import base64
 import http.client
 import json
+import os
 import signal
 import socket
 import uuid
@@ -18,6 +19,8 @@ from waiting import wait_until
 
 REFUSED = 78
 ALONE = {"cluster_initial_peers": "mail-0.mail"}
+STANDALONE = {"cluster_" + option: ""
+              for option in ("bind", "key", "etcd", "etcd_plain_http", "initial_peers")}
 
 
 @pytest.fixture
@@ -136,9 +139,47 @@ def test_a_wiped_etcd_is_recovered_from_reports_without_a_loss(pods):
     for pod, report in enumerate(reports):
         wait_until(lambda: pods.view(pod).get("coordinator", {}).get("health") == "stopped")
         report.write_text(succeeds(pods.node_command(pod, "report")))
+    assert "if etcd has lost its data" in pods.node_command(0, "status").stderr
     succeeds(pods.node_command(0, "recover", "--etcd", ETCD, *reports[1:]))
     pods.wait_whole(1, 2, 3)
     assert mailbox(pods, 1) == before
+
+
+@pytest.mark.slow
+def test_only_an_operator_founds_a_cluster_from_restored_data(pods):
+    def run(*arguments, **options):
+        pods.start(1, arguments=arguments, **options)
+        return pods.processes[1].wait(120)
+    assert run("--found-cluster") == 1 and "not the data directory" in pods.log(1)
+    before = with_mail(pods)
+    pods.stop(1)
+    pods.empty("etcd", 0, 2)
+    pods.start_etcd()
+    assert run("--found-cluster") == 1 and "was part of a cluster" in pods.log(1)
+    assert run("--restored", **STANDALONE) == 0
+    pods.start(0, 2)
+    assert run() == 1 and "--found-cluster" in pods.log(1)
+    assert run("--found-cluster", **ALONE) == 1 and "not in cluster.initial-peers" in pods.log(1)
+    assert not pods.etcd.below("/tidemark/")
+    assert run("--found-cluster") == 0
+    assert run("--found-cluster") == 1 and "etcd is not empty" in pods.log(1)
+    pods.start(1)
+    pods.wait_whole(1, 2, 3)
+    after = mailbox(pods, 0)
+    assert after[0] != before[0] and after[1] == before[1]
+
+
+def test_a_container_reports_that_its_backups_have_ceased(pods):
+    def health():
+        pods.start(0, **STANDALONE)
+        wait_until(lambda: pods.view(0).get("ready"))
+        found = str(pods.admin(0).checked("GET", "/cluster/health"))
+        pods.stop(0)
+        return found
+    assert "tidemark backup" not in health()
+    (pods.volume(0) / "copied").touch()
+    os.utime(pods.volume(0) / "copied", (1e9, 1e9))
+    assert "the hourly job that runs `tidemark backup`" in health()
 
 
 def test_an_empty_volume_replaces_its_node(pods):

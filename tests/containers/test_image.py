@@ -18,6 +18,8 @@ def test_the_image_runs_without_privileges_and_keeps_its_data(engine):
     assert engine.podman("exec", "node", "stat", "-c", "%u", "/proc/1") == "10001"
     engine.podman("exec", "-i", "node", "tidemark", "account", "add", ANN, stdin=PASSWORD + "\n")
     engine.podman("exec", "node", "tidemark", "node", "status")
+    assert "containers.md" in engine.run("podman", "exec", "node", "tidemark", "node", "restart",
+                                         check=False).stderr
     engine.podman("stop", "node")
     assert engine.podman("inspect", "--format", "{{.State.ExitCode}}", "node") == "0"
     engine.podman("rm", "node")

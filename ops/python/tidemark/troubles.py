@@ -64,7 +64,8 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                         replace="%s remove --lost {id}" % me,
                         add="add a node: start one more with an empty volume",
                         log="the output of the node's container or pod",
-                        etcd="check the etcd in cluster.etcd, and the network path to it",
+                        etcd="check the etcd in cluster.etcd, and the network path to it\n"
+                             "if etcd has lost its data, see containers.md in the manual",
                         upgrade="restart node {id} with the new image",
                         ports="check that the nodes' names resolve, and that the network and its "
                               "policies allow the three cluster ports")

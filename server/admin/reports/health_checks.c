@@ -98,7 +98,7 @@ static const struct check {
 	  "raise scrub.bandwidth and scrub.cpu-percent" },
 	{ "backup", true,
 	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
-	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
+	  "{backup}" },
 	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
 	  "run `tidemark scrub --now`, and then `tidemark backup`" },
 	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
@@ -147,6 +147,8 @@ static const struct {
 	{ "{renew}", "tidemark node restart     # on the machine of node {id}", "start --node {id}",
 	  "renew cluster.etcd-cert, and restart node {id}" },
 	{ "{reload}", "run: systemctl reload tidemarkd", NULL, "send SIGHUP to node {id}" },
+	{ "{backup}", "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup",
+	  NULL, "check the hourly job that runs `tidemark backup` on node {id}" },
 	{ "{offsite}", "journalctl -u tidemark-offsite", NULL,
 	  "check the job that runs `tidemark offsite`" },
 	{ "{replace}", "tidemark node remove --lost {id}", "remove --node {id} --lost", NULL },
@@ -155,12 +157,18 @@ static const struct {
 	  "add", "add a node: start one more with an empty volume" },
 	{ "{finalize}", "tidemark node finalize", "finalize", NULL },
 	{ "{etcd}", "systemctl restart tidemark-etcd     # on each etcd member that is down",
-	  "start --etcd ID", "check the etcd in cluster.etcd, and the network path to it" },
+	  "start --etcd ID",
+	  "check the etcd in cluster.etcd, and the network path to it\n"
+	  "if etcd has lost its data, see containers.md in the manual" },
 };
+
+static bool is_orchestrated(const struct health *h)
+{
+	return json_is_true(json_object_get(h->cluster, "orchestrated"));
+}
 
 static json_t *advice_json(const struct health *h, const char *advice, json_int_t node)
 {
-	bool is_orchestrated = json_is_true(json_object_get(h->cluster, "orchestrated"));
 	const char *trial = g_getenv("TIDEMARK_CLUSTER_COMMAND");
 	GString *text = g_string_new(advice);
 	char id[24];
@@ -170,7 +178,7 @@ static json_t *advice_json(const struct health *h, const char *advice, json_int_
 
 		if (trial != NULL && commands[i].verb != NULL)
 			command = trial;
-		else if (is_orchestrated && commands[i].orchestrated != NULL)
+		else if (is_orchestrated(h) && commands[i].orchestrated != NULL)
 			command = commands[i].orchestrated;
 		(void)g_string_replace(text, commands[i].word, command, 0);
 		if (command == trial)
@@ -489,9 +497,10 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 			      json_sprintf("node %lld: %s", id,
 					   offsite > 0 ? "no new backup has been copied off site"
 						       : "there is no off-site copy"));
-	/* Only an installed service has this variable of systemd, and a backup timer. */
+	/* Only an installed service has this variable of systemd, and a backup timer. A container
+	 * that has never made a backup may rely on snapshots of its volume. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
-	    g_getenv("RUNTIME_DIRECTORY") != NULL)
+	    (g_getenv("RUNTIME_DIRECTORY") != NULL || (backup > 0 && is_orchestrated(h))))
 		health_report(h, "backup", id, (json_int_t)backup,
 			      json_sprintf("node %lld: %s", id,
 					   backup > 0 ? "no new backup has completed"

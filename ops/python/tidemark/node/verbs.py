@@ -87,6 +87,9 @@ def call(verb: Verb, given: Given) -> int:
             raise Usage("--witness does not work through the admin API; run the command on a node")
         return remote.run(said)
     if os.geteuid() != 0:
+        if is_orchestrated(said.admin):
+            raise Trouble("this command does not apply to a node in a container; see " +
+                          machine.page("docs/containers.md"))
         raise Trouble("this command must be run as root")
     try:
         return run(verb, said, machine)
