@@ -151,11 +151,15 @@ def test_the_policies_close_lmtp_and_allow_one_eviction(cluster):
 
 def test_the_pods_form_a_cluster_and_hand_over(cluster, engine):
     mta = [{"podSelector": {"matchLabels": {"app": "postfix"}}}]
+    standby = [{"ipBlock": {"cidr": "203.0.113.7/32"}}]
     cluster.shell("kubectl create secret tls public --cert server.pem --key server.key")
     cluster.shell("helm upgrade mail ops/containers/chart --reuse-values -f -", json.dumps({
-        "allow": {"mta": mta}, "tlsSecret": "public", "service": {"type": "LoadBalancer"},
+        "allow": {"mta": mta, "standby": standby},
+        "tlsSecret": "public", "service": {"type": "LoadBalancer"},
         "env": {"TIDEMARKD_MTA_NETWORKS": "postfix", "TIDEMARKD_QUOTA_MESSAGES": 10000000}}))
     assert cluster.sources()[1024] == mta
+    port, = cluster.get("service mail-standby")["spec"]["ports"]
+    assert cluster.sources()[port["targetPort"]] == standby
     # Only pods that are ready are replaced automatically.
     cluster.shell("kubectl delete statefulset,pods --all; helm rollback mail 2")
     pods = [pod["spec"] for pod in cluster.pods()]

@@ -32,6 +32,7 @@ allow:
   mta: []     # LMTP (1024), which has no authentication, and the MTA services (7151 to 7153)
   admin: []   # the admin API over TLS (1443)
   metrics: [] # port 1081
+  standby: [] # port 7149, through the service RELEASE-standby
 
 # Further options as variables. An MTA needs these:
 #   TIDEMARKD_MTA_NETWORKS: postfix    # its headless service

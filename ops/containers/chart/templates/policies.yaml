@@ -40,3 +40,7 @@ spec:
     - ports: [{port: 1081}]
       from: {{ toJson . }}
     {{- end }}
+    {{- with .Values.allow.standby }}
+    - ports: [{port: 7149}]
+      from: {{ toJson . }}
+    {{- end }}

@@ -28,6 +28,23 @@ spec:
     {{- range $name, $port := include "tidemark.clientPorts" . | fromYaml }}
     - {name: {{ $name }}, port: {{ $port }}}
     {{- end }}
+{{- if .Values.allow.standby }}
+---
+# During a switch, the standby must also reach pods that no longer serve clients.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-standby
+  labels: {{ $labels }}
+spec:
+  type: {{ .Values.service.type }}
+  {{- if ne .Values.service.type "ClusterIP" }}
+  externalTrafficPolicy: Local
+  {{- end }}
+  publishNotReadyAddresses: true
+  selector: {{ $labels }}
+  ports: [{name: standby, port: 7149}]
+{{- end }}
 {{- if .Values.allow.mta }}
 {{- range until (int .Values.replicas) }}
 ---
