@@ -7,14 +7,14 @@ WORKDIR /src
 COPY ops/lib.sh ops/packages.txt ops/
 RUN bash -c '. ops/lib.sh && install_packages build package'
 COPY . .
-RUN CCACHE_DISABLE=1 ops/package --out /package && rm -r build
+RUN ops/package --out /package && rm -r build
 
 FROM ${BASE} AS etcd
 ARG DEBIAN_FRONTEND=noninteractive
 RUN groupadd --gid 10002 member && useradd --uid 10002 --gid member member \
  && apt-get update && apt-get install -y --no-install-recommends etcd-server etcd-client \
  && apt-get clean && rm -rf /var/lib/apt/lists/* \
- && install -d -o member -g member -m 700 /data
+ && install -d -o member -g member -m 700 /data /members
 COPY ops/containers/image/start-etcd /usr/local/bin/
 RUN chmod 755 /usr/local/bin/start-etcd
 USER 10002:10002

@@ -10,6 +10,7 @@ import pytest
 from browser import Browser
 from consolec import Console
 from consoles import sign_in
+from engine import HOST
 from projects import (ANN, DOMAIN, PASSWORD, STRANGER, Project, address_of, eventually, from_manual,
                       message, smtp)
 from server import ROOT, binary
@@ -135,7 +136,7 @@ def test_one_node_survives_an_upgrade_kills_and_the_loss_of_its_volume(one):
     one.tidemark("backup")
     one.kill("mail")
     one.engine.podman("volume", "rm", "one-node_data")
-    one.shell(from_manual("tidemark restore"))
+    one.shell(from_manual("mail tidemark restore"))
     one.up("mail")
     one.check_mailbox()
     one.check_submission()
@@ -179,10 +180,43 @@ def test_three_nodes_survive_a_kill_and_emptied_volumes(three):
     three.check_mailbox(1)
     three.up("etcd-0", "mail-0")
 
-    three.shell("podman-compose down")
+    # An empty etcd member starts while the others are silent.
+    three.shell("podman-compose down; podman volume rm three-nodes_etcd-0")
+    three.shell("podman-compose up -d etcd-0")
+    eventually(lambda: "waiting for a quorum" in three.shell("podman logs %s 2>&1" %
+                                                             three.container("etcd-0")))
     three.up()
     three.receive()
     three.check_mailbox()
+
+    three.tidemark("backup")
+    three.kill(*three.services)
+    three.shell("podman volume rm three-nodes_{etcd,data}-{0,1,2}")
+    three.shell(from_manual("--found-cluster"))
+    three.wait_healthy(*three.nodes)
+    three.check_mailbox(2)
+
+
+def test_a_standby_follows_through_the_published_port_and_takes_over(one, tmp_path):
+    one.up("mail")
+    one.add_ann()
+    token, = json.loads(one.tidemark("standby token --advertise " + HOST))["tokens"]
+    far = Project(one.engine, one.internet, tmp_path / "far", "one-node")
+    far.name, far.folder = "far", far.folder.rename(far.folder.with_name("far"))
+    far.set(ADMIN_PORT=1444, CONSOLE_PORT=8444, IMAP_PORT=144, IMAPS_PORT=994, JMAP_PORT=444,
+            SIEVE_PORT=4191, STANDBY_PORT=7150)
+    join = from_manual("--standby join")
+    far.shell(join, stdin=token + "\n")
+    far.shell("podman-compose up -d mail")
+    eventually(lambda: "following" in far.tidemark("standby status", check=False))
+    far.shell("podman-compose stop mail")
+    assert '"lossless":true' in far.shell(join.replace("join", "switch"))
+    far.up("mail")
+    assert ANN in far.tidemark("account list")
+    assert "retired" in one.shell(
+        "podman cp {0}:/etc/tidemark/tls/server.pem .; podman cp {0}:/etc/tidemark/secrets .; "
+        "SSL_CERT_FILE=server.pem {1}/ops/standby status --admin https://localhost:1443 "
+        "--token secrets/admin-token".format(one.container("mail"), ROOT), check=False)
 
 
 def test_three_nodes_are_upgraded_one_by_one(three):
@@ -204,5 +238,7 @@ def test_docker_compose_accepts_the_file_and_finds_only_public_ports(tools, name
                        cwd=ROOT + "/ops/containers/" + name, capture_output=True)
     assert (r.returncode, r.stderr) == (0, "")
     services = json.loads(r.stdout)["services"].values()
-    assert {port["target"] for service in services for port in service.get("ports", [])} == {
-        25, 143, 443, 465, 587, 993, 4190, 8443}
+    ports = [port for service in services for port in service.get("ports", [])]
+    assert {port["target"] for port in ports} - {1443} == {
+        25, 143, 443, 465, 587, 993, 4190, 7149, 8443}
+    assert [port["host_ip"] for port in ports if port["target"] == 1443] == ["127.0.0.1"]

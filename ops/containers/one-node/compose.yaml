@@ -30,6 +30,8 @@ services:
       - "${ADDRESS:-0.0.0.0}:${JMAP_PORT:-443}:443"
       - "${ADDRESS:-0.0.0.0}:${SIEVE_PORT:-4190}:4190"
       - "${ADDRESS:-0.0.0.0}:${CONSOLE_PORT:-8443}:8443"
+      - "${ADDRESS:-0.0.0.0}:${STANDBY_PORT:-7149}:7149"
+      - "${ADMIN_ADDRESS:-127.0.0.1}:${ADMIN_PORT:-1443}:1443"
     volumes:
       - data:/var/lib/tidemark
       - shared:/var/spool/postfix/tidemark

@@ -56,17 +56,17 @@ services:
       target: etcd
       args: {BASE: "${BASE:-debian:12-slim}"}
     hostname: etcd-0
-    volumes: ["etcd-0:/data"]
+    volumes: ["etcd-0:/data", "members:/members"]
 
   etcd-1:
     <<: *etcd
     hostname: etcd-1
-    volumes: ["etcd-1:/data"]
+    volumes: ["etcd-1:/data", "members:/members"]
 
   etcd-2:
     <<: *etcd
     hostname: etcd-2
-    volumes: ["etcd-2:/data"]
+    volumes: ["etcd-2:/data", "members:/members"]
 
   mail-0:
     <<: *node
@@ -85,6 +85,8 @@ services:
       - "${ADDRESS_0:-127.0.0.1}:${JMAP_PORT:-443}:443"
       - "${ADDRESS_0:-127.0.0.1}:${SIEVE_PORT:-4190}:4190"
       - "${ADDRESS_0:-127.0.0.1}:${CONSOLE_PORT:-8443}:8443"
+      - "${ADDRESS_0:-127.0.0.1}:${STANDBY_PORT:-7149}:7149"
+      - "${ADMIN_ADDRESS:-127.0.0.1}:${ADMIN_PORT:-1443}:1443"
     volumes:
       - data-0:/var/lib/tidemark
       - shared-0:/var/spool/postfix/tidemark
@@ -104,6 +106,7 @@ services:
       - "${ADDRESS_1:-127.0.0.2}:${JMAP_PORT:-443}:443"
       - "${ADDRESS_1:-127.0.0.2}:${SIEVE_PORT:-4190}:4190"
       - "${ADDRESS_1:-127.0.0.2}:${CONSOLE_PORT:-8443}:8443"
+      - "${ADDRESS_1:-127.0.0.2}:${STANDBY_PORT:-7149}:7149"
     volumes:
       - data-1:/var/lib/tidemark
       - shared-1:/var/spool/postfix/tidemark
@@ -123,6 +126,7 @@ services:
       - "${ADDRESS_2:-127.0.0.3}:${JMAP_PORT:-443}:443"
       - "${ADDRESS_2:-127.0.0.3}:${SIEVE_PORT:-4190}:4190"
       - "${ADDRESS_2:-127.0.0.3}:${CONSOLE_PORT:-8443}:8443"
+      - "${ADDRESS_2:-127.0.0.3}:${STANDBY_PORT:-7149}:7149"
     volumes:
       - data-2:/var/lib/tidemark
       - shared-2:/var/spool/postfix/tidemark
@@ -192,6 +196,7 @@ volumes:
   shared-0:
   shared-1:
   shared-2:
+  members:
   backups:
   secrets:
   tls:
