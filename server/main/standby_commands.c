@@ -9,6 +9,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <stdio.h>
 
@@ -126,6 +127,7 @@ static int become_main_site(struct standby_run *r, bool has_everything)
 		buf_printf(r->why, "cannot complete the standby's copy: %s", err_name(rc));
 		return rc;
 	}
+	assert(state->point != NULL);
 	/* D4: the main site has taken UIDVALIDITY values from its own clock. */
 	int64_t main_now = clock_real_seconds() + (state->point->time_ms - state->asked_ms) / 1000;
 
