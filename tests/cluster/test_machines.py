@@ -157,6 +157,13 @@ def test_the_service_writes_key_files_for_the_signers_group(make_site):
         "srs.secret tidemark:mail 600"]
 
 
+@pytest.mark.slow
+def test_the_timer_runs_for_a_checkout_in_tmp(make_site):
+    make_site(1, "systemd").sh(1, """set -e; mkdir /tmp/checkout; cp -r ops docs /tmp/checkout
+        /tmp/checkout/ops/node init --advertise 10.0.0.1 --partitions 1
+        systemctl start tidemark-members""")
+
+
 def check_units(site):
     units = "tidemarkd.service tidemark-etcd.service"
     said = site.sh(1, "systemctl is-enabled %s && systemd-analyze verify --man=no %s" % (units, units))

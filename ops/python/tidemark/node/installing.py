@@ -17,6 +17,7 @@ UNITS = ("tidemarkd.service", "tidemark-etcd.service", "tidemark-members.service
          "tidemark-members.timer")
 SIEVE_WORKER = "tidemark-sieve"
 SCRIPTS = "/usr/lib/tidemark/ops"  # in the units
+TEMPORARY = ("/tmp/", "/var/tmp/")
 
 
 def install_tidemarkd(machine: Machine) -> None:
@@ -54,11 +55,24 @@ def install_manual(machine: Machine) -> None:
             shutil.copy(os.path.join(programs.ROOT, page), machine.page(page))
 
 
+def install_scripts(machine: Machine) -> str:
+    """Returns the directory of the scripts that the units run. Those in a temporary directory are
+    copied: the units do not see it, and any user could create that path after a reboot."""
+    scripts = os.path.join(programs.ROOT, "ops")
+    if programs.is_installed() or not any(
+            path.startswith(TEMPORARY) for path in (scripts, os.path.realpath(scripts))):
+        return scripts
+    copy = os.path.join(machine.library, "checkout")
+    make_folder(machine.library, 0o755)
+    make_folder(copy, 0o700)
+    return str(shutil.copytree(scripts, os.path.join(copy, "ops"), dirs_exist_ok=True))
+
+
 def install_units(services: Services) -> None:
     """An installed copy has its own, which those of a checkout would hide."""
     if not services.has_systemd:
         return
-    machine, scripts = services.machine, programs.ROOT.replace("%", "%%") + "/ops"
+    machine, scripts = services.machine, install_scripts(services.machine).replace("%", "%%")
     for unit in UNITS:
         target = os.path.join(machine.units, unit)
         if not programs.is_installed():
