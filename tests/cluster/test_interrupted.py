@@ -270,6 +270,17 @@ def test_an_interrupted_rejoin_keeps_the_old_data(tmp_path):
             return
 
 
+def test_an_unfinished_rejoin_is_reported_and_does_not_block_the_next(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**MEMBER, cluster_key="1 key\n", rejoining="1 https://10.0.0.2:7147\n")
+    m.run("status", fails=True)
+    assert "run `ops/node rejoin` again" in m.said
+    m.is_one_of_three()
+    m.write("row", '{"state":"removed"}')
+    m.run("rejoin")
+    assert m.read("data.removed/node").endswith("node 3\n") and "node 4" in m.read("data/node")
+
+
 def test_rejoin_refuses_with_an_outdated_cluster_key(tmp_path):
     m = Machine(tmp_path)
     m.put(**MEMBER, cluster_key="1 key\n")

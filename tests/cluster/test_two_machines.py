@@ -303,3 +303,12 @@ def test_without_a_witness_the_survivor_takes_over_on_command(begin, survivor, r
         tidemarkd --config aside.yaml >log 2>&1 &
         curl -s --retry 60 --retry-all-errors --retry-delay 1 -u joe:%s imap://127.0.0.1:2143 \\
             -X 'STATUS INBOX (MESSAGES)'""" % PASSWORD)
+
+
+@pytest.mark.slow
+def test_the_timer_resumes_after_an_interrupted_take_over(begin):
+    """After a power cut, the node finds the new etcd by itself, so nobody repeats the command."""
+    site = begin(2)
+    site.sh(1, "echo key value >/etc/tidemark/recovering")
+    join(site, 2, "--witness --min-insync 1")
+    site.sh(1, "test ! -e /etc/tidemark/recovering")

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from tidemark import programs
 from tidemark.admin import Admin
 from tidemark.etcd import Etcd, Member, Silent, at, voters
-from tidemark.node import min_insync
+from tidemark.node import min_insync, recover
 from tidemark.node.etcd_member import MEMBERS, known_as
 from tidemark.node.node import Node
 from tidemark.machine import ETCD_CLIENT_PORT, Machine
@@ -105,7 +105,7 @@ class Keeper:
     def is_busy(self) -> bool:
         """Something else is under way here that decides about etcd, or there is no cluster."""
         return not self.machine.has("created") or not self.machine.has("cluster") or \
-            self.machine.has("lock-out") or self.machine.has("recovering")
+            self.machine.has("lock-out")
 
     def seconds_missing(self, missing: bool) -> float:
         """Since when that is so; a file that a reboot takes away remembers it."""
@@ -142,6 +142,7 @@ class Keeper:
         history, members = etcd.look()
         if said["coordinator"].get("history") != history:
             return 0  # it is another one than the node's, as while it is recovered
+        recover.mark_finished(self.machine)  # the command may have been interrupted
         self.write_down(members)
         view = View(said, members, self.machine.has_etcd_data(), known_as=known_as(self.machine))
         code = self.act(etcd, view)

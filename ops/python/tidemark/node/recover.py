@@ -3,10 +3,11 @@ from __future__ import annotations
 
 import os
 import time
+from contextlib import suppress
 
 from tidemark.etcd import Etcd, Silent
 from tidemark.node.etcd_member import EtcdMember, refresh_configuration, remove_member
-from tidemark.machine import ETCD_CLIENT_PORT, read, write
+from tidemark.machine import ETCD_CLIENT_PORT, Machine, read, write
 from tidemark.messages import Trouble, say
 from tidemark.node.node import Node, Said
 from tidemark.recovery import reported, rows_of
@@ -88,7 +89,12 @@ def create_etcd(node: Node, member: EtcdMember, rows: list[tuple[str, str]]) -> 
 
 def finish(node: Node, member: EtcdMember) -> None:
     accept(node, member.client)
-    os.remove(node.machine.file(ROWS))
+    mark_finished(node.machine)
+
+
+def mark_finished(machine: Machine) -> None:
+    with suppress(FileNotFoundError):
+        os.remove(machine.file(ROWS))
 
 
 # ---- the others

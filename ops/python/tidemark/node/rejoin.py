@@ -48,8 +48,9 @@ def find_cluster(node: Node, number: str) -> str:
 def run(node: Node, _: Said) -> int:
     machine = node.machine
     os.umask(0o022)
-    if not machine.has(PROGRESS):
-        number = machine.data_says("node")
+    number = machine.data_says("node")
+    # The file may be left from an earlier rejoin, which `restart` completed.
+    if not machine.has(PROGRESS) or (number and node.was_removed(int(number))):
         write(machine.file(PROGRESS), "%s %s\n" % (number, find_cluster(node, number)))
     number, url = read(machine.file(PROGRESS)).split()
     if machine.data_says("node") == number:

@@ -33,6 +33,8 @@ def processes(node: Node) -> Json:
 
 def why_silent(node: Node) -> Trouble:
     """It does not run."""
+    if node.machine.has("rejoining"):
+        return Trouble("this machine has not finished rejoining; run `ops/node rejoin` again")
     number = node.machine.data_says("node")
     if not number:
         return Trouble("the node data on this machine is missing. Run `ops/node remove --lost ID` "
