@@ -294,15 +294,39 @@ def test_without_a_witness_the_survivor_takes_over_on_command(begin, survivor, r
     site.sh(other, LIST)
     assert inbox(site, other) == after
     assert not any(p.get("growing") for p in page(site, survivor)["partitions"])
-    assert "MESSAGES 1" in site.sh(other, """set -e; cd /var/tmp
+
+
+@pytest.mark.slow
+def test_no_mail_is_lost_if_both_machines_take_over(begin):
+    site = begin(2)
+    join(site, 2)
+    site.wait_healthy(1, [1, 2])
+    append(site.connect(1))
+    for survivor, other in (1, 2), (2, 1):
+        power_off(site, other)
+        power_on(site, survivor)
+        wait_until(lambda: "node take-over" in problems(site, survivor), LIMIT)
+        site.sh(survivor, TAKE_OVER)
+        site.connect(survivor).okay("APPEND INBOX ", Lit(b"Subject: %d\r\n\r\n" % survivor))
+    power_on(site, 1)
+    for number in 1, 2:
+        wait_until(lambda: "have taken over" in problems(site, number), LIMIT)
+    assert "--accept-loss" in site.sh(2, "tidemark node rejoin", fails=True)
+    site.sh(2, "tidemark node rejoin --accept-loss")
+    assert "was not removed" in site.sh(1, "tidemark node rejoin --accept-loss", fails=True)
+    site.wait_healthy(2, [1, 3])
+    assert inbox(site, 2)[0] == 2
+    site.sh(2, """set -e; cd /var/tmp
         cp -r /var/lib/tidemark.removed aside
-        printf '%%s\\n' 'data: /var/tmp/aside' 'imap: {listen: "127.0.0.1:2143"}' \\
-            {imaps,lmtp}': {listen: []}' 'admin: {listen: "127.0.0.1:2080"}' \\
-            'auth: {plaintext-on-loopback: true}' >aside.yaml
+        printf '%s\\n' 'data: /var/tmp/aside' 'imap: {listen: "127.0.0.1:2143"}' \\
+            {imaps,lmtp}': {listen: []}' 'admin: {listen: "127.0.0.1:2080"}' >aside.yaml
         tidemarkd --config aside.yaml --restored --whole
         tidemarkd --config aside.yaml >log 2>&1 &
-        curl -s --retry 60 --retry-all-errors --retry-delay 1 -u joe:%s imap://127.0.0.1:2143 \\
-            -X 'STATUS INBOX (MESSAGES)'""" % PASSWORD)
+        curl -sf --retry 60 --retry-all-errors --retry-delay 1 127.0.0.1:2080/readyz
+        tidemark backup --admin 127.0.0.1:2080 --to /var/tmp/aside-backup
+        kill $!
+        tidemark restore joe --into --from /var/tmp/aside-backup""")
+    assert inbox(site, 1)[0] == 3
 
 
 @pytest.mark.slow

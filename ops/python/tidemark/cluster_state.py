@@ -156,8 +156,8 @@ class Cluster:
 
     # What there is to be healthy, in this order; for each there is an advice in troubles.py.
     CHECKS = ("running", "etcd_seen", "undamaged", "ready", "connected", "reached", "is_reached",
-              "disks_work", "lanes_open", "others_well", "etcd_whole", "writable", "grown",
-              "redundant", "serving", "committing", "copied", "measured")
+              "disks_work", "lanes_open", "others_well", "etcd_whole", "undivided", "writable",
+              "grown", "redundant", "serving", "committing", "copied", "measured")
 
     def healthy(self) -> Iterator[Reason]:
         for check in self.CHECKS:
@@ -280,6 +280,10 @@ class Cluster:
             yield "etcd has %d of %d members: another machine should become a member within two " \
                 "minutes. If none does, run `%s etcd` on a machine that is not an etcd member" % \
                 (len(members), wanted, os.environ.get("ME", "ops/node")), None, ""
+
+    def undivided(self) -> Iterator[Reason]:
+        if rival := self.processes.get("rival"):
+            yield "both this machine and %s have taken over" % rival, None, ""
 
     def writable(self) -> Iterator[Reason]:
         least = self.figure("min_insync", 1)

@@ -115,6 +115,8 @@ ADVICE = {
     "measured": ("Unknown.", "try again in a few seconds, then check the log of node {id}: {log}"),
     "etcd_whole": ("None now. If etcd loses its quorum, a node failure makes mail unavailable.",
                    "{etcd}"),
+    "undivided": ("Each machine accepts mail that the other does not get.",
+                  'rejoin one of them; see the manual: cluster.md, "Without a witness"'),
     "writable": ("The accounts in these partitions are read-only. " + DEFERRED,
                  "start the nodes that are down\n{add}"),
     "grown": ("None now, but a single disk failure would lose mail.", "{add}"),

@@ -203,12 +203,12 @@ def witness_of(machine: Machine) -> str:
     return next((m.host for m in etcd_of(machine).members() if m.is_witness), "")
 
 
-def node_rows(machine: Machine) -> dict[int, Json]:
-    """Returns etcd's rows of the nodes that were not removed."""
+def node_rows(machine: Machine, removed: bool = False) -> dict[int, Json]:
+    """Returns etcd's rows of the current nodes, or of the removed ones."""
     prefix = "/tidemark/%s/node/" % machine.uuid()
     rows = {int(key.removeprefix(prefix)): json.loads(value)
             for key, value in etcd_of(machine).below(prefix).items()}
-    return {number: row for number, row in rows.items() if row.get("state") != "removed"}
+    return {n: row for n, row in rows.items() if (row.get("state") == "removed") == removed}
 
 
 def refresh_configuration(machine: Machine) -> None:

@@ -12,6 +12,7 @@ from tidemark.node.leaving import put_data_aside
 from tidemark.node.node import Node, Said
 from tidemark.node.recover import client_url, join_new_etcd
 from tidemark.node.rotate_key import generation_of
+from tidemark.node.take_over import rival_of
 from tidemark.node_reports import ask
 
 PROGRESS = "rejoining"  # "OLD-ID ETCD-URL", until the new node is set up
@@ -27,7 +28,20 @@ def possible_urls(node: Node) -> list[str]:
                      if n["state"] != "removed")})
 
 
-def find_cluster(node: Node, number: str) -> str:
+def rival_url(node: Node, said: Said, number: str) -> str:
+    """A node whose own etcd works may rejoin only a machine that has taken over too."""
+    host = rival_of(node)
+    if not host:
+        raise Trouble("node %s was not removed from the cluster, and catches up by itself when it "
+                      "runs; see `ops/status`" % number)
+    if not said.accept_loss:
+        raise Trouble("both this machine and %s have taken over, so each may have mail that the "
+                      "other lacks. Run `ops/node rejoin --accept-loss` on only one of them, and "
+                      'rescue its mail; see the manual: cluster.md, "Without a witness"' % host)
+    return client_url(host)
+
+
+def find_cluster(node: Node, said: Said, number: str) -> str:
     """Returns the URL of an etcd member that knows of the removal."""
     machine = node.machine
     advice = USE_TOKEN % machine.address()
@@ -35,8 +49,7 @@ def find_cluster(node: Node, number: str) -> str:
         raise Trouble("the node data on this machine is missing; " + advice)
     urls = [url for url in possible_urls(node) if node.is_removed_in([url], int(number))]
     if not urls and node.has_etcd():
-        raise Trouble("node %s was not removed from the cluster, and catches up by itself when it "
-                      "runs; see `ops/status`" % number)
+        urls = [rival_url(node, said, number)]
     if not urls:
         raise Trouble("cannot reach the cluster's etcd. If the cluster is running, " + advice)
     generation = min(map(generation_of, read(machine.file("cluster.key")).split("\n")))
@@ -45,13 +58,13 @@ def find_cluster(node: Node, number: str) -> str:
     return urls[0]
 
 
-def run(node: Node, _: Said) -> int:
+def run(node: Node, said: Said) -> int:
     machine = node.machine
     os.umask(0o022)
     number = machine.data_says("node")
     # The file may be left from an earlier rejoin, which `restart` completed.
     if not machine.has(PROGRESS) or (number and node.was_removed(int(number))):
-        write(machine.file(PROGRESS), "%s %s\n" % (number, find_cluster(node, number)))
+        write(machine.file(PROGRESS), "%s %s\n" % (number, find_cluster(node, said, number)))
     number, url = read(machine.file(PROGRESS)).split()
     if machine.data_says("node") == number:
         node.services.end("tidemarkd")

@@ -8,7 +8,9 @@ from tidemark.admin import Admin, Json
 from tidemark.encryption import local_encryption
 from tidemark.etcd import Silent
 from tidemark.messages import Trouble, complain
+from tidemark.node.etcd_member import MEMBERS
 from tidemark.node.node import Node, Said
+from tidemark.node.take_over import rival_of
 from tidemark.options import Display
 from tidemark.standby.main_site import show_status
 
@@ -28,7 +30,9 @@ def member_states(node: Node) -> list[Json]:
 def processes(node: Node) -> Json:
     if node.machine.is_alone():
         return {"nodes": [{"id": 1, "admin": node.admin.at}], "etcd": []}
-    return {"nodes": [], "etcd": member_states(node)}
+    members = member_states(node)
+    rival = rival_of(node) if 0 < len(members) < MEMBERS else ""
+    return {"nodes": [], "etcd": members, **({"rival": rival} if rival else {})}
 
 
 def why_silent(node: Node) -> Trouble:

@@ -10,10 +10,11 @@ import sys
 from contextlib import suppress
 
 from tidemark.admin import Json
+from tidemark.etcd import Silent
 from tidemark.machine import ETCD_PEER_PORT
 from tidemark.messages import Trouble, say
 from tidemark.node import recover
-from tidemark.node.etcd_member import EtcdMember
+from tidemark.node.etcd_member import EtcdMember, node_rows
 from tidemark.node.node import START_SECONDS, Node, Said, show
 from tidemark.node.report import MISS_SECONDS, misses_etcd
 from tidemark.recovery import members, reported, rows_of_survivor
@@ -52,6 +53,21 @@ def is_alone(node: Node) -> bool:
         members(p) == [page["node"]] for p in page["partitions"])
 
 
+def rival_of(node: Node) -> str:
+    """If this node is alone, returns the host of a removed node that has taken over too.
+    Otherwise returns an empty string."""
+    with suppress(Silent):
+        current = node_rows(node.machine)
+        if len(current) != 1:
+            return ""
+        hosts = {str(row.get("address", "")).rpartition(":")[0]
+                 for row in node_rows(node.machine, removed=True).values()}
+        for host in sorted(hosts - {"", node.machine.address()}):
+            if node.is_removed_in([recover.client_url(host)], min(current)):
+                return host
+    return ""
+
+
 def other_node(node: Node) -> Json:
     page = node.page()
     others: list[Json] = [n for n in page["nodes"]
@@ -76,7 +92,9 @@ def require_silence(other: Json) -> None:
 def require_pair(node: Node, member: EtcdMember, other: Json) -> None:
     """With a third member, the other machine could regain a quorum and serve mail as well."""
     if recover.is_used(node):
-        raise Trouble("etcd is working, so the cluster fails over by itself; see `ops/status`")
+        raise Trouble("etcd is working, so the cluster fails over by itself, unless this node may "
+                      "lack changes; see `ops/status`. If the only current copy is lost, see the "
+                      'manual: troubleshooting.md, "The last copy"')
     urls = member.known_urls()
     host = other["address"].rpartition(":")[0]
     if third := urls - {member.client, recover.client_url(host)}:

@@ -164,7 +164,9 @@ COMMAND = Command(
           """Adds this machine to its cluster as a new node, after `take-over` or `remove --lost`
           on another machine. It needs no token, and keeps the configuration. The old data
           directory is renamed, by default to /var/lib/tidemark.removed, and all partitions are
-          copied again."""),
+          copied again.""", (),
+          (Option("--accept-loss", "", """Rejoin although this machine has taken over too. Its
+                  changes since then remain only in the old data directory."""),)),
      Verb("finalize", "complete an upgrade", "node.finalize:run",
           """Completes an upgrade after all nodes run the new version. The cluster may then
           store data that the old version cannot read, so you can no longer downgrade.""", (),
