@@ -31,6 +31,7 @@ def test_the_members_are_known_and_one_that_answers_is_asked(etcd, three_members
     try:
         etcd.seconds = 1
         assert not etcd.answers(first) and etcd.is_there()
+        assert etcd.urls[0] != first.client
     finally:
         three_members.resume(1)
 

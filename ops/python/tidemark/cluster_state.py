@@ -250,7 +250,11 @@ class Cluster:
                 (node, ", ".join(by), address), None, ""
 
     def is_reached(self) -> Iterator[Reason]:
-        """A node that has told the others a wrong address hears none of them."""
+        """A node that has told the others a wrong address hears none of them. Neither does the
+        survivor of a failover, but it serves every partition."""
+        if {p["leader"] for p in self.partitions} == set(self.said) and len(self.said) == 1 and \
+                all(not p["followers"] for p in self.partitions) and not any(self.serving()):
+            return
         for n, said in self.said.items():
             rows = [r for r in said.get("nodes", []) if r["state"] != "removed"]
             address = next((r["address"] for r in rows if r["id"] == n), "")

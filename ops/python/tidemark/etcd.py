@@ -114,7 +114,10 @@ class Etcd:
         why = Silent("no etcd endpoint is configured")
         for url in self.urls:
             try:
-                return self.ask(url, call, body)
+                answer = self.ask(url, call, body)
+                # A machine that is off costs a timeout, so the next call starts with this one.
+                self.urls = [url, *(other for other in self.urls if other != url)]
+                return answer
             except Silent as e:
                 why = e
         raise why
