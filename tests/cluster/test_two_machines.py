@@ -338,3 +338,17 @@ def test_the_timer_resumes_after_an_interrupted_take_over(begin):
     site.sh(1, "echo key value >/etc/tidemark/recovering")
     join(site, 2, "--witness --min-insync 1")
     site.sh(1, "test ! -e /etc/tidemark/recovering")
+
+
+@pytest.mark.slow
+def test_a_read_only_survivor_can_be_made_writable(begin):
+    site = pair_with_witness(begin, options="")
+    power_off(site, 1)
+    wait_for_metric(site, 2, "tidemark_partitions_single_copy 4")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        change = pool.submit(site.sh, 3, WITNESS % 3 + " --min-insync 1")
+        wait_until(lambda: '"min_insync":1' in site.sh(
+            2, "curl -sf localhost:1080/{readyz,cluster} --fail-early || true"), LIMIT)
+        append(site.connect(2))
+        power_on(site, 1)
+        assert "is 1 on all nodes" in change.result()

@@ -97,6 +97,13 @@ def request(node: Node, number: int, value: int) -> None:
             etcd.delete(key)  # the node must not restart at an unexpected time
 
 
+def reachable_first(node: Node) -> list[int]:
+    """A failed machine must not keep the value from a read-only survivor."""
+    etcd, rows = node.etcd(), node_rows(node.machine)
+    down = {m.host for m in etcd.members() if not etcd.answers(m)}
+    return sorted(rows, key=lambda n: (rows[n].get("address", "").rpartition(":")[0] in down, n))
+
+
 def offer(node: Node, value: int) -> None:
     """Explains the choice, and sets `value` on one node at a time. For 0, it asks in a terminal."""
     machine = node.machine
@@ -109,6 +116,6 @@ def offer(node: Node, value: int) -> None:
             "--advertise %s --min-insync %d" % (machine.address(), 2 if current == 1 else 1))
         return
     node.etcd().put(key_of(machine, "new"), str(value))
-    for number in sorted(node_rows(machine)):
+    for number in reachable_first(node):
         request(node, number, value)
     say("cluster.min-insync is %d on all nodes" % value)
