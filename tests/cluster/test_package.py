@@ -161,15 +161,27 @@ def test_a_new_version_machine_by_machine_and_the_way_back(make_site, package):
     assert site.status(1)["healthy"]  # it goes on
 
 
-def begin_cluster(site):
+@pytest.mark.slow
+def test_a_witness_is_installed_and_upgraded(make_site, package):
+    site = make_site(3)
+    for n in (1, 2, 3):
+        site.install(n, package)
+    begin_cluster(site, witness=3)
+    assert "tidemark node restart" in site.install(3, package)
+    site.sh(3, "tidemark node restart && systemctl is-enabled tidemark-etcd")
+    assert len(site.wait_healthy(1, [1, 2])["etcd"]) == 3
+
+
+def begin_cluster(site, witness=0):
     for n in (1, 2, 3):  # the machines have no way to Debian's archive
         site.sh(n, "mkdir -p .cache/tidemark && ln -s '%s/build/etcd' .cache/tidemark/" % ROOT)
     old = {"TIDEMARK_PROTOCOL": str(OLD)}
     said = site.sh(1, "tidemark node init --advertise 10.0.0.1", env=old)
     for n, token in zip((2, 3), json.loads(said.splitlines()[-1])["tokens"]):
-        site.sh(n, "tidemark node join --advertise 10.0.0.%d <<<'%s'" % (n, token), env=old)
+        site.sh(n, "tidemark node join --advertise 10.0.0.%d %s <<<'%s'" % (
+            n, "--witness" * (n == witness), token), env=old)
     site.sh(2, "tidemark account add joe <<<plum-tree-42x")
-    site.wait_healthy(1, [1, 2, 3])
+    site.wait_healthy(1, {1, 2, 3} - {witness})
 
 
 def replace(site, stays, changed, new):
