@@ -79,6 +79,13 @@ VALUE(peers_silent)
 VALUE(lag_max)
 VALUE(lag_sum)
 
+static double get_min_insync(void *data)
+{
+	const struct cluster_metrics *c = data;
+
+	return c->node->options.cluster == NULL ? 1 : c->node->options.cluster->min_insync;
+}
+
 /* ---- etcd's members ---- */
 
 static struct coordinator_status coordinator(const struct cluster_metrics *c)
@@ -125,6 +132,7 @@ static const struct {
 	{ "tidemark_partitions_stalled",
 	  "Partitions on this node that have not been able to commit for ten seconds.",
 	  get_stalled },
+	{ "tidemark_min_insync", "The value of cluster.min-insync on this node.", get_min_insync },
 	{ "tidemark_peers_silent", "Other nodes that this node cannot reach.", get_peers_silent },
 	{ "tidemark_replica_lag_max_entries",
 	  "Most log entries that one follower has not acknowledged, in the partitions that this "

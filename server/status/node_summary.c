@@ -46,6 +46,7 @@ static const struct summed_metric {
 	{ "tidemark_erasure_pending_seconds", NULL },
 	{ "tidemark_lmtp_deliveries_total", "outcome" },
 	{ "tidemark_log_fsync_seconds_bucket", NULL },
+	{ "tidemark_min_insync", NULL },
 	{ "tidemark_offsite_time_seconds", NULL },
 	{ "tidemark_partitions_damaged", NULL },
 	{ "tidemark_partitions_led", NULL },

@@ -213,7 +213,12 @@ def test_maintenance_with_a_witness(begin):
         assert "a witness" in site.sh(3, "tidemark node " + verb, fails=True)
     assert "is a mail server" in site.sh(2, WITNESS % 2, fails=True)
     assert "was not removed" in site.sh(2, "tidemark node rejoin", fails=True)
+    assert "another has" not in problems(site, 1)
+    site.sh(2, "sed -i 's/min-insync: 1/min-insync: 2/' " + CONFIG)
     site.sh(2, "tidemark node restart && tidemark node finalize")
+    for number in 1, 2:
+        wait_until(lambda: "node 1 has cluster.min-insync 1, but another has 2" in
+                   problems(site, number), LIMIT)
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         list(pool.map(lambda n: site.sh(n, "tidemark node rotate-key"), (1, 2)))
 

@@ -134,6 +134,9 @@ static const struct check {
 	  "tidemark cold status" },
 	{ "encrypted", true, "None now, but a stolen disk may reveal mail.",
 	  "convert node {id}; see encryption.md in the manual" },
+	{ "min_insync", true,
+	  "None now, but after a failure, this node accepts changes on fewer disks.",
+	  "set the same value on all nodes, and restart those that you change" },
 	{ "push", true, "Accounts that this node leads get no push messages.",
 	  "copy the `push` section from another node, and restart node {id}" },
 };
@@ -637,6 +640,23 @@ static void check_optional_features(const struct health *h, json_int_t id)
 				     id));
 }
 
+/* Nodes that are down or older than 0.14.0 report no value. */
+static void check_min_insync(const struct health *h, json_int_t id)
+{
+	static const char metric[] = "tidemark_min_insync";
+	double own = health_metric(health_summary(h, id), metric, "", 0), most = 0;
+	const json_t *other;
+	size_t i;
+
+	json_array_foreach (h->reports, i, other)
+		most = MAX(most, health_metric(json_object_get(other, "summary"), metric, "", 0));
+	if (own > 0 && own < most)
+		health_report(
+			h, "min_insync", id, 0,
+			json_sprintf("node %lld has cluster.min-insync %.0f, but another has %.0f",
+				     id, own, most));
+}
+
 bool health_check(const struct health *h)
 {
 	json_int_t newest = 0;
@@ -669,6 +689,7 @@ bool health_check(const struct health *h)
 		check_stores(h, id, health_summary(h, id));
 		check_stores_configured(h, id, health_summary(h, id));
 		check_optional_features(h, id);
+		check_min_insync(h, id);
 	}
 	json_array_foreach (h->problems, i, one)
 		if (strcmp(admin_json_text(one, "severity"), "problem") == 0)
