@@ -14,7 +14,7 @@ from server import with_hooks
 from test_failures import STALL_LIMIT, Tally, subjects
 from test_machines import Site, program
 
-OLD, NEW = 8, 9  # protocols of the release before, and of this one
+OLD, NEW = 9, 10  # protocols of the release before, and of this one
 
 
 @pytest.fixture(scope="module")
