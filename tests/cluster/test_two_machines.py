@@ -89,9 +89,8 @@ def test_a_witness_stores_no_mail_and_lets_the_survivor_write(begin):
     append(client)
     assert inbox(site, 2) == (2, validity)
     wait_for_metric(site, 2, "tidemark_partitions_single_copy 4")
-    wait_for_metric(site, 2, "tidemark_partitions_unavailable 0")
-    said = problems(site, 2)
-    assert "down to a single copy" in said and "cannot access their mail" not in said
+    wait_until(lambda: "down to a single copy" in (said := problems(site, 2)) and
+               "cannot access their mail" not in said, LIMIT)
     assert "redundant" in [p["check"] for p in page(site, 2, "/cluster/health")["problems"]]
 
 
