@@ -332,16 +332,19 @@ def test_an_unused_token_expires(make_site, tmp_path):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("days", [-3, 3])
-def test_the_printed_time_holds_by_both_clocks(main, make_site, tmp_path, days):
+@pytest.mark.parametrize("ahead", ["main", "standby"])
+def test_the_printed_time_holds_by_both_clocks(make_site, tmp_path, ahead):
+    """No clock is set back, because the kernel would take its deadlines as expired."""
     clock = erasure.Clock(tmp_path)
-    clock.set_ahead(days)
-    standby = make_site(env=clock.env).join(main.admin, [main.link]).start()
+    clock.set_ahead(3)
+    options = {"main": {}, "standby": {}, ahead: {"env": clock.env}}
+    main = make_site(**options["main"]).start()
+    standby = make_site(**options["standby"]).join(main.admin, [main.link]).start()
     wait_until(lambda: main.status()["state"] == "following")
     assert max(main.status()["lag_ms"], standby.status()["lag_ms"]) < 600000
     main.kill()
     printed = take_over(standby, "promote")["synced_ms"] / 1000
-    assert 0 < time.time() + min(days, 0) * 86400 - printed < 600
+    assert 0 < time.time() - printed < 600
 
 
 @pytest.mark.ci
