@@ -101,9 +101,10 @@ def join(node: Node, said: Said) -> int:
 @contextmanager
 def local_standby() -> Iterator[Node]:
     """Does not wait for another command, because a promotion must not follow a failed switch."""
-    if os.geteuid() != 0:
-        raise Trouble("this command must be run as root")
     machine = Machine()
+    if os.geteuid() != 0:
+        raise Trouble("this command must be run as root; for a standby in a container, see " +
+                      machine.page("docs/standby.md"))
     with one_at_a_time(machine, seconds=0):
         if not machine.is_standby():
             raise Trouble("this machine is not a standby. If a takeover was interrupted, complete "
