@@ -103,8 +103,9 @@ def test_one_line_is_cut_and_a_third_node_says_so(wide):
 
 def is_welcome(cluster, node):
     """What a load balancer hears: are clients welcome there?"""
-    said = [cluster.admin(node).request("GET", path) for path in ("/serving", "/readyz")]
-    assert said[0][0] == said[1][0], said
+    said = [cluster.admin(node).request("GET", path)
+            for path in ("/serving", "/readyz", "/serving")]
+    assert said[1][0] in (said[0][0], said[2][0]), said  # the state may change in between
     return said[0][0] == 200
 
 

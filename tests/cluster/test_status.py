@@ -203,11 +203,13 @@ def test_how_far_it_is_is_shown_while_it_is_waited_for(says, monkeypatch, capsys
     nodes = {"nodes": [{"id": 1, "admin": says(said)}], "etcd": []}
     shown = cluster_wait.Shown()
     monkeypatch.setattr(shown.progress, "pause", lambda now: 0)
+    percents = iter((40, 60))
 
     def look():
-        said.update(moved(said["partitions"][0]["percent"] + 20))
+        said.update(moved(next(percents)))
         return nodes
-    cluster_wait.why_not(look, 0.5, "whole", shown)
+    with pytest.raises(StopIteration):
+        cluster_wait.why_not(look, 600, "whole", shown)
     lines = capsys.readouterr().err.splitlines()
     assert lines[0] == "... copying: 0 %, 1 partition left"
     assert lines[1].startswith("... copying: 33 %, 1 partition left")
