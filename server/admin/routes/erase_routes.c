@@ -57,7 +57,9 @@ static const char *standby_progress(const Tm__StandbyAnswer *status, uint64_t id
 {
 	if (status == NULL || status->row == NULL || !status->row->claimed)
 		return NULL;
-	for (size_t i = 0; status->report != NULL && i < status->report->n_erased; i++)
+	if (status->report == NULL)
+		return "unreachable";
+	for (size_t i = 0; i < status->report->n_erased; i++)
 		if (status->report->erased[i] == id)
 			return "done";
 	return standby_is_connected(status) && !status->report->diverged ? "pending"

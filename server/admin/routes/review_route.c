@@ -113,8 +113,8 @@ static void add_retention(const struct review *v, const Tm__MailboxRow *folder)
 	if (v->periods->n_mailboxes == 0)
 		return;
 	Tm__ListedMetadata *const *found =
-		bsearch(&folder->id, v->periods->mailboxes, v->periods->n_mailboxes, sizeof(*found),
-			compare_folder_id);
+		bsearch(&folder->id, v->periods->mailboxes, v->periods->n_mailboxes,
+			sizeof(Tm__ListedMetadata *), compare_folder_id);
 
 	if (found == NULL || (*found)->n_entries == 0)
 		return;
