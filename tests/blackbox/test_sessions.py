@@ -508,6 +508,7 @@ def test_sessions_that_churn_agree_in_the_end(connect, account, fill, seed):
         for _ in range(40):
             churn(rng, c)
     together(work, sessions)
+    fill(first, "INBOX", 1)  # they may have expunged everything, which makes 1:* invalid
     views = []
     for c in sessions:
         c.okay("NOOP")
