@@ -270,6 +270,7 @@ class Route(Row):
         yield
         status = self.call(site, "new-" * (self.route == "POST /accounts") + user.name)
         writes = self.changes and self.route not in ("DELETE /accounts/{name}", SECURE,
+                                                     "DELETE /accounts/{name}/sending",
                                                      "POST /accounts/{name}/import")
         if self.route != "GET /serving":  # its answer depends on the other nodes
             assert status == 503 if writes or self.route == "GET /readyz" else status < 300, status
