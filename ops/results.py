@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""results.py FILE.xml: counts a JUnit file of ctest or pytest: prints "PASSED FAILED SKIPPED".
+"""results.py FILE.xml NOTES: counts a JUnit file of ctest or pytest: prints "PASSED FAILED SKIPPED".
 
 A `check` program is one test for ctest but says itself how many checks it ran; these are
 counted. Each failure is a line on stderr. A file that is missing or broken is one failure.
+The file NOTES gets a line "failed: NAME" or "skipped: WHY" for each such test.
 """
+import os
 import re
 import sys
 import xml.etree.ElementTree as tree
@@ -26,18 +28,32 @@ def count_case(case):
     return max(checks - failed, 0) or 1, 0, 0, []
 
 
-def main(path):
+def why_skipped(case):
+    """ctest gives no reason, and pytest puts that of a whole file into the text."""
+    mark = case.find("skipped")
+    why = "" if mark is None else mark.get("message", "")
+    if why == "collection skipped":
+        why = mark.text.rpartition("Skipped: ")[2].rstrip("')\"")
+    return " ".join(why.split()) or case.get("name", "")
+
+
+def main(path, notes):
     passed = failed = skipped = 0
     try:
         for case in tree.parse(path).getroot().iter("testcase"):
             p, f, s, complaints = count_case(case)
             passed, failed, skipped = passed + p, failed + f, skipped + s
+            if s:
+                print("skipped: " + why_skipped(case), file=notes)
             for c in complaints:
                 print("  failed: " + c, file=sys.stderr)
+                print("failed: " + c, file=notes)
     except (OSError, tree.ParseError) as e:
         print("  no results in %s: %s" % (path, e), file=sys.stderr)
+        print("failed: no results in " + os.path.basename(path), file=notes)
         failed += 1
     print(passed, failed, skipped)
 
 
-main(sys.argv[1])
+with open(sys.argv[2], "a") as f:
+    main(sys.argv[1], f)

@@ -6,6 +6,7 @@ Against any other IMAP server, to see whether the tests themselves are right:
 Without --user each test takes a name of its own ("any name, password pass" of a test Dovecot).
 Tests marked tidemark_only hold what the pages in docs/ decide, where other servers may differ.
 """
+import hashlib
 import itertools
 import os
 import sys
@@ -25,6 +26,13 @@ from mails import simple_mail  # noqa: E402
 from server import Server, binary  # noqa: E402
 
 
+def part_of(text):
+    k, n = map(int, text.split("/"))
+    if not 1 <= k <= n:
+        raise ValueError(text)
+    return k, n
+
+
 def pytest_addoption(parser):
     group = parser.getgroup("tidemark")
     group.addoption("--server", default=os.environ.get("IMAP_SERVER"), metavar="HOST:PORT")
@@ -32,6 +40,8 @@ def pytest_addoption(parser):
     group.addoption("--user", default=os.environ.get("IMAP_USER"))
     group.addoption("--password", default=os.environ.get("IMAP_PASSWORD", "pass"))
     group.addoption("--seed", default=os.environ.get("TIDEMARK_SEED"), type=int)
+    group.addoption("--part", type=part_of, metavar="K/N",
+                    help="run only the Kth of N shares of the tests")
     group.addoption("--deadline", type=float, metavar="UNIX-SECONDS",
                     help="skip the tests that have not begun by this time")
 
@@ -46,7 +56,17 @@ def pytest_configure(config):
         config.addinivalue_line("markers", line)
 
 
+def keep_part(config, items, k, n):
+    """A test's part depends on its name alone, so parts that ran on different commits omit none."""
+    def is_ours(item):
+        return int(hashlib.sha256(item.nodeid.encode()).hexdigest(), 16) % n == k - 1
+    config.hook.pytest_deselected(items=[item for item in items if not is_ours(item)])
+    items[:] = filter(is_ours, items)
+
+
 def pytest_collection_modifyitems(config, items):
+    if config.getoption("--part"):
+        keep_part(config, items, *config.getoption("--part"))
     if not config.getoption("--server"):
         return
     skip = pytest.mark.skip(reason="Tidemark only")
