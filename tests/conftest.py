@@ -9,21 +9,17 @@ Tests marked tidemark_only hold what the pages in docs/ decide, where other serv
 import hashlib
 import itertools
 import os
-import sys
 import time
 import uuid
 
 import pytest
 
+from lib import imapc, lmtpc
+from lib.mails import simple_mail
+from lib.server import Server, binary
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 BLACKBOX = os.path.join(HERE, "blackbox")
-sys.path.insert(0, BLACKBOX)
-sys.path.append(os.path.join(os.path.dirname(HERE), "ops", "python"))
-
-import imapc  # noqa: E402
-import lmtpc  # noqa: E402
-from mails import simple_mail  # noqa: E402
-from server import Server, binary  # noqa: E402
 
 
 def part_of(text):

@@ -9,9 +9,9 @@ import subprocess
 import sys
 
 import pytest
-from imapc import Client
-from jmapc import jmap_server  # noqa: F401
-from server import binary
+from lib.imapc import Client
+from lib.jmapc import jmap_server  # noqa: F401
+from lib.server import binary
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BENCH = os.path.join(os.path.dirname(binary()), "bench")

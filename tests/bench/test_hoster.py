@@ -8,7 +8,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from server import binary
+from lib.server import binary
 from tidemark.bench import cost_runs, hoster_report
 from tidemark.bench.meter import Reading
 from tidemark.bench.tool import ROOT, read_results

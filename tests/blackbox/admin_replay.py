@@ -1,8 +1,8 @@
 """admin_replay.py: sends the requests of admin_replay.txt with every kind of credential.
 
-Run as a program with PYTHONPATH=ops/python, it prints that table with the statuses of the server
-in $TIDEMARKD. With --details it prints each answer's Allow header, error or keys, and the audit
-log, so that `diff` can compare two releases.
+Run as a program with PYTHONPATH=tests:ops/python, it prints that table with the statuses of the
+server in $TIDEMARKD. With --details it prints each answer's Allow header, error or keys, and the
+audit log, so that `diff` can compare two releases.
 """
 import http.client
 import json
@@ -12,10 +12,10 @@ import sys
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from consolec import Console
 from guard_admin import BODIES
-from guard_site import DOMAIN, Site
-from imapc import insecure_tls
+from lib.consolec import Console
+from lib.guard_site import DOMAIN, Site
+from lib.imapc import insecure_tls
 
 TABLE = os.path.join(os.path.dirname(__file__), "admin_replay.txt")
 # The listener, and the scope of a token or the role of an account.

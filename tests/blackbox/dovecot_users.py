@@ -9,8 +9,8 @@ import sqlite3
 import subprocess
 import tempfile
 
+from lib.waiting import wait_until
 from tidemark.migrate import dovecot_version
-from waiting import wait_until
 
 DATABASES_2_3 = """
 disable_plaintext_auth = no

@@ -5,10 +5,10 @@ import os
 import re
 import uuid
 
-import imapc
-from guard_site import BLOCK, DOMAIN, ELSEWHERE, MASTER, OTHER_CUSTOMER, SCOPES, Row
+from lib import imapc
+from lib.guard_site import BLOCK, DOMAIN, ELSEWHERE, MASTER, OTHER_CUSTOMER, SCOPES, Row
+from lib.server import ROOT
 from panel import Panel
-from server import ROOT
 
 ROLES = {"read": "FOR_(READ_ONLY|STAFF|ALL)", "domain": "FOR_(DOMAIN|STAFF|ALL)", "all": ""}
 ERASE = "POST /accounts/{name}/erase"

@@ -1,10 +1,10 @@
 """guard_console.py: the rows of test_guards.py for the sign-ins of the web console."""
-from authenticator import enroll
-from consolec import Console
 from guard_admin import ROUTES, method_and_path
 from guard_logins import (COMMAND, LoginRow, application_password, external_password,
                           master_password, password)
-from guard_site import MASTER, OTHER_CUSTOMER, Row
+from lib.authenticator import enroll
+from lib.consolec import Console
+from lib.guard_site import MASTER, OTHER_CUSTOMER, Row
 
 
 class ConsoleLogin(LoginRow):

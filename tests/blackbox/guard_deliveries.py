@@ -3,11 +3,11 @@ Sieve, and the sweeps."""
 import pytest
 
 from guard_logins import LARGE, check_memory, send_without_waiting
-from guard_site import BLOCK, ELSEWHERE, OTHER_CUSTOMER, Row
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import with_hooks
-from waiting import wait_until
+from lib.guard_site import BLOCK, ELSEWHERE, OTHER_CUSTOMER, Row
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import with_hooks
+from lib.waiting import wait_until
 
 
 class Delivery(Row):

@@ -10,15 +10,15 @@ import uuid
 
 import pytest
 
-import imapc
-from guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, Row
-from jmapc import Jmap
-from mails import simple_mail
-from managesievec import Sieve, literal
-from popc import Pop
-from scram import Scram
-from server import is_sanitized, issue
-from waiting import wait_until
+from lib import imapc
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, Row
+from lib.jmapc import Jmap
+from lib.mails import simple_mail
+from lib.managesievec import Sieve, literal
+from lib.popc import Pop
+from lib.scram import Scram
+from lib.server import is_sanitized, issue
+from lib.waiting import wait_until
 
 MIB = 1 << 20
 LARGE = simple_mail("large", body=("x" * 1022 + "\r\n") * 8192)

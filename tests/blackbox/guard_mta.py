@@ -1,11 +1,10 @@
 """guard_mta.py: the rows of test_guards.py for the MTA's services and the autoconfig file."""
 import http.client
 
-from guard_logins import (BOUND_TO_ACCOUNT, SASL_CREDENTIALS, import_secret, password,
-                          sasl_exchange)
-from guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, Row
-from mtac import Lookup, Policy, Sasl
-from waiting import wait_until
+from guard_logins import BOUND_TO_ACCOUNT, SASL_CREDENTIALS, import_secret, password, sasl_exchange
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, Row
+from lib.mtac import Lookup, Policy, Sasl
+from lib.waiting import wait_until
 
 BOUNDED = "A connection has one request at a time, of at most 24 KiB."
 READS_ONLY = "The service changes no account."

@@ -1,6 +1,6 @@
 """guard_push.py: the row of test_guards.py for web push, which acts after its login has ended."""
-from guard_site import BLOCK, ELSEWHERE, MASTER, Row
-from push_service import Device
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, Row
+from lib.push_service import Device
 
 
 class WebPush(Row):

@@ -5,11 +5,11 @@ import json
 import os
 import subprocess
 
-import imapc
-from guard_site import Site
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import ROOT, Admin
+from lib import imapc
+from lib.guard_site import Site
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import ROOT, Admin
 
 NUMBERS = itertools.count()
 

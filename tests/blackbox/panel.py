@@ -7,8 +7,8 @@ import re
 import ssl
 import subprocess
 
-from ports import free_ports
-from server import ROOT, Server
+from lib.ports import free_ports
+from lib.server import ROOT, Server
 
 
 class Reached(Server):

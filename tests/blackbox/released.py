@@ -1,9 +1,9 @@
 """released.py: data directories that released versions wrote, and what is in them.
 
 released/protocolN.tar.xz was made by the release that speaks version N of the protocol between
-nodes, from this folder:
+nodes:
 
-    TIDEMARKD=ITS-PROGRAM /usr/bin/python3 released.py N
+    TIDEMARKD=ITS-PROGRAM PYTHONPATH=tests:ops/python /usr/bin/python3 tests/blackbox/released.py N
 
 A version that is released gets an archive with what is new in it: a line in `WRITTEN` and in
 `ASKED`.
@@ -14,11 +14,11 @@ import os
 import sys
 import tarfile
 
-import imapc
-from imapc import Lit
-from managesievec import WORKER, Sieve
-from ports import free_ports
-from server import HERE, Server
+from lib import imapc
+from lib.imapc import Lit
+from lib.managesievec import WORKER, Sieve
+from lib.ports import free_ports
+from lib.server import ROOT, Server
 
 MAIL = b"From: ann@example.org\r\nSubject: mail %d\r\n\r\n%s\r\n"
 SCRIPT = b"require \"fileinto\";\r\nfileinto \"Box\";\r\n"
@@ -77,7 +77,7 @@ ASKED = (
 
 
 def archive(protocol):
-    return os.path.join(HERE, "released", "protocol%d.tar.xz" % protocol)
+    return os.path.join(ROOT, "tests/blackbox/released", "protocol%d.tar.xz" % protocol)
 
 
 def server(protocol, **kw):

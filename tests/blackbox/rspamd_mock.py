@@ -2,7 +2,7 @@
 import http.server
 import threading
 
-from ports import free_ports
+from lib.ports import free_ports
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-import moves
+from lib import moves
 from source_mock import Source
 from tidemark.cli.parser import run
 from tidemark.cli.table import load

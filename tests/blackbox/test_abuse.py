@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from imapc import Closed, Lit, ProtocolError
-from mails import simple_mail
-from server import is_sanitized
-from variants import slow
+from lib.imapc import Closed, Lit, ProtocolError
+from lib.mails import simple_mail
+from lib.server import is_sanitized
+from lib.variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 SERVED_LIMIT = 30.0  # seconds; on a busy machine

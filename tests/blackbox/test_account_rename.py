@@ -5,16 +5,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import imapc
-from guard_site import HAS_SIEVE, MASTER
-from imapc import Lit
-from jmap_sender import Sender
-from jmapc import Jmap
-from mails import simple_mail
+from lib import imapc
+from lib.guard_site import HAS_SIEVE, MASTER
+from lib.imapc import Lit
+from lib.jmap_sender import Sender
+from lib.jmapc import Jmap
+from lib.mails import simple_mail
+from lib.server import ROOT
+from lib.waiting import wait_until
 from named_site import running
-from server import ROOT
 from test_backup import Place, append, expunge, mails
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

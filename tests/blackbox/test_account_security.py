@@ -8,12 +8,12 @@ import uuid
 
 import pytest
 
-import imapc
-from consolec import Console
 from guard_admin import SECOND_FACTOR
-from guard_site import BLOCK, DOMAIN, HAS_SIEVE, OTHER_CUSTOMER, Site
-from server import ROOT, Server
-from waiting import wait_until
+from lib import imapc
+from lib.consolec import Console
+from lib.guard_site import BLOCK, DOMAIN, HAS_SIEVE, OTHER_CUSTOMER, Site
+from lib.server import ROOT, Server
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

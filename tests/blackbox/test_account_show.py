@@ -6,12 +6,12 @@ import subprocess
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import WORKER
-from popc import Pop
-from server import ROOT, Server
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import WORKER
+from lib.popc import Pop
+from lib.server import ROOT, Server
 
 pytestmark = pytest.mark.tidemark_only
 

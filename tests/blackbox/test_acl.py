@@ -3,9 +3,9 @@ import time
 
 import pytest
 
-from imapc import Client, Lit
-from mails import simple_mail
-from server import Server
+from lib.imapc import Client, Lit
+from lib.mails import simple_mail
+from lib.server import Server
 
 pytestmark = pytest.mark.needs("ACL")
 ALL = "lrswipkxtencda"

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from ports import free_ports
+from lib.ports import free_ports
 from tidemark.admin import Admin, NoAnswer, Refused, path_part
 from tidemark.certificates import make_missing
 from tidemark.messages import Trouble

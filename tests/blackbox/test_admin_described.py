@@ -5,9 +5,9 @@ from urllib.parse import quote
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
 from panel import Panel, Reached, faults, token
 
 pytestmark = pytest.mark.tidemark_only

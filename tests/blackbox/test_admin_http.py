@@ -9,7 +9,7 @@ import struct
 
 import pytest
 
-from server import Server
+from lib.server import Server
 from stopped_threads import stopped_threads
 
 pytestmark = pytest.mark.tidemark_only

@@ -3,9 +3,9 @@ import json
 
 import pytest
 
-from imapc import Client
-from lmtpc import Lmtp
-from mails import simple_mail
+from lib.imapc import Client
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
 from panel import Panel, Reached, token
 from test_sieve import pytestmark  # noqa: F401
 

@@ -2,7 +2,7 @@
 import pytest
 
 from admin_replay import Replay, read_table
-from guard_site import Site
+from lib.guard_site import Site
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -13,8 +13,8 @@ import time
 
 import pytest
 
+from lib.server import ROOT
 from panel import Panel, Reached, token
-from server import ROOT
 from tidemark import tokens
 
 pytestmark = pytest.mark.tidemark_only

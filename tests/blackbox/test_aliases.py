@@ -3,10 +3,10 @@ import re
 
 import pytest
 
-from guard_site import HAS_SIEVE
-from jmap_sender import Sender
+from lib.guard_site import HAS_SIEVE
+from lib.jmap_sender import Sender
+from lib.waiting import wait_until
 from named_site import running
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

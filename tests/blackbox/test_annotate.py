@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from imapc import Client, Lit, parse_set
-from mails import simple_mail
-from server import ROOT, Server, binary
+from lib.imapc import Client, Lit, parse_set
+from lib.mails import simple_mail
+from lib.server import ROOT, Server, binary
 
 pytestmark = pytest.mark.needs("ANNOTATE-EXPERIMENT-1")
 

@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from imapc import Client, Lit, parse_set
-from mails import simple_mail
-from server import Server
+from lib.imapc import Client, Lit, parse_set
+from lib.mails import simple_mail
+from lib.server import Server
 
 MAIL = simple_mail(subject="appended")
 

@@ -15,9 +15,13 @@ from types import SimpleNamespace
 
 import pytest
 
-import imapc
-import moves
-from imapc import Lit
+from lib import imapc, moves
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import ROOT, Server, binary, with_hooks
+from lib.variants import slow
+from lib.waiting import wait_until
+from test_trace import trace
 from tidemark.backup import words
 from tidemark.backup.anew import passwords_in
 from tidemark.backup.back import Known, known
@@ -25,13 +29,8 @@ from tidemark.backup.identity import Identity
 from tidemark.backup.pace import Done, Pace
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.vault import Content, Run, Share
-from mails import simple_mail
 from tidemark.migrate.here import Here
 from tidemark.migrate.usage import Usage
-from server import ROOT, Server, binary, with_hooks
-from test_trace import trace
-from variants import slow
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

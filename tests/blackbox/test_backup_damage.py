@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 from test_backup import mails, place  # noqa: F401
 from tidemark.backup.vault import Vault
 

@@ -7,9 +7,9 @@ import shutil
 
 import pytest
 
-import bitflips
-from bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_mail
-from lost_bodies import scrub_now
+from lib import bitflips
+from lib.bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_mail
+from lib.lost_bodies import scrub_now
 from test_backup import Place, next_second
 from tidemark.backup.vault import Vault
 from tidemark.backup.words import time_text

@@ -4,10 +4,10 @@ import quopri
 
 import pytest
 
-from imapc import Client, Lit
-from mails import simple_mail
-from server import Server
-from variants import slow
+from lib.imapc import Client, Lit
+from lib.mails import simple_mail
+from lib.server import Server
+from lib.variants import slow
 
 pytestmark = pytest.mark.needs("BINARY")
 

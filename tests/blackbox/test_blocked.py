@@ -6,14 +6,13 @@ import time
 import pytest
 
 import dovecot_users
-import http_users
-import imapc
-from managesievec import WORKER, Sieve, needs_worker
-from popc import Pop
-from ports import free_ports
-from server import Server
+from lib import http_users, imapc
+from lib.managesievec import WORKER, Sieve, needs_worker
+from lib.popc import Pop
+from lib.ports import free_ports
+from lib.server import Server
+from lib.waiting import wait_until
 from test_users import bearer, plain
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -5,12 +5,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from lib.variants import slow
+from tidemark.imap import Lost, Refused
 from tidemark.migrate import bring, putting
 from tidemark.migrate.mail import Entry, Folder, Message, Result, State, timestamp
 from tidemark.migrate.repair import Repairing
 from tidemark.migrate.tidemark import ORIGIN, UIDL, Target
-from tidemark.imap import Lost, Refused
-from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 

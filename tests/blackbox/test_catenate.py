@@ -1,9 +1,9 @@
 """CATENATE (RFC 4469): messages put together on the server, of literals and of what is there."""
 import pytest
 
-from imapc import Client, Lit
-from mails import simple_mail
-from server import Server
+from lib.imapc import Client, Lit
+from lib.mails import simple_mail
+from lib.server import Server
 from test_binary import MAIL as PARTS
 
 pytestmark = pytest.mark.needs("CATENATE")

@@ -3,8 +3,8 @@ comes, or the tagged answer says that some of it is gone (RFC 5530, EXPUNGEISSUE
 import socket
 import time
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 LIMIT = 60.0
 MAILS = 2000

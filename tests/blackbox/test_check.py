@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from server import ROOT, binary, issue, make_certificates, openssl
+from lib.server import ROOT, binary, issue, make_certificates, openssl
 
 
 @pytest.fixture(scope="module")

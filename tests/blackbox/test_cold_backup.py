@@ -7,13 +7,13 @@ import subprocess
 
 import pytest
 
-import imapc
-from cold_stores import S3Mock, cold_section
-from mails import simple_mail
-from ports import free_ports
-from server import ROOT, Admin, Server, binary
+from lib import imapc
+from lib.cold_stores import S3Mock, cold_section
+from lib.mails import simple_mail
+from lib.ports import free_ports
+from lib.server import ROOT, Admin, Server, binary
+from lib.waiting import wait_until
 from test_backup import Place, expunge, mails
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

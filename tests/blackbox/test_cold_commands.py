@@ -5,13 +5,13 @@ import signal
 
 import pytest
 
-import imapc
-from bitflips import append_all, bodies, random_mail, run_script
-from cold_commands import cold, health_problems, node_reports, wait_packed
-from cold_stores import S3Mock, cold_section, flipped
-from s3_signing import write_credentials
-from server import Server
-from waiting import wait_until
+from lib import imapc
+from lib.bitflips import append_all, bodies, random_mail, run_script
+from lib.cold_commands import cold, health_problems, node_reports, wait_packed
+from lib.cold_stores import S3Mock, cold_section, flipped
+from lib.s3_signing import write_credentials
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

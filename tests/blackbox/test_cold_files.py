@@ -5,11 +5,11 @@ import re
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, files, random_mail
-from cold_stores import cold_section, file_store
-from server import Server, with_hooks
+from lib.bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, files, random_mail
+from lib.cold_stores import cold_section, file_store
+from lib.server import Server, with_hooks
+from lib.waiting import wait_until
 from test_erasure import erase, log_in, restart
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

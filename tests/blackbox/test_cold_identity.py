@@ -6,18 +6,18 @@ import subprocess
 
 import pytest
 
-import imapc
-from bitflips import SMALL, append_all, bodies, random_mail, run_script
-from cold_commands import cold, health_problems, node_reports, wait_packed
-from cold_stores import S3Mock, cold_section, file_store, identities, pack_objects
-from packing import DAILY, FAST, HEARTBEAT_BYTES, Node, packs, reasons, total, wait_rounds
-from server import Server, binary
+from lib import imapc
+from lib.bitflips import SMALL, append_all, bodies, random_mail, run_script
+from lib.cold_commands import cold, health_problems, node_reports, wait_packed
+from lib.cold_stores import S3Mock, cold_section, file_store, identities, pack_objects
+from lib.packing import DAILY, FAST, HEARTBEAT_BYTES, Node, packs, reasons, total, wait_rounds
+from lib.server import Server, binary
+from lib.waiting import wait_until
 from test_backup import Place
-from test_cold_backup import add_mail, mails_at, ops, options_for
-from test_cold_backup import wait_packed as wait_messages_packed
+from test_cold_backup import (add_mail, mails_at, ops, options_for,
+                              wait_packed as wait_messages_packed)
 from test_cold_commands import reload_with
 from test_packing import store_mails
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -8,15 +8,15 @@ import tempfile
 import types
 
 import pytest
-from cold_commands import live_bytes
-from cold_stores import S3Mock, cold_section
-from imapc import Client, Lit
-from jmapc import CORE, MAIL, Jmap, serve
-from mails import simple_mail
-from moves import export
-from popc import Pop
-from variants import slow
-from waiting import wait_until
+from lib.cold_commands import live_bytes
+from lib.cold_stores import S3Mock, cold_section
+from lib.imapc import Client, Lit
+from lib.jmapc import CORE, MAIL, Jmap, serve
+from lib.mails import simple_mail
+from lib.moves import export
+from lib.popc import Pop
+from lib.variants import slow
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,10 +3,10 @@ import random
 
 import pytest
 
-from bitflips import SMALL, append_all, random_mail
-from cold_commands import wait_packed
-from cold_stores import S3Mock
-from packing import Node
+from lib.bitflips import SMALL, append_all, random_mail
+from lib.cold_commands import wait_packed
+from lib.cold_stores import S3Mock
+from lib.packing import Node
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from server import ROOT, binary
+from lib.server import ROOT, binary
 from tidemark.cli import help
 from tidemark.cli.__main__ import completions, execute
 from tidemark.cli.parser import find_option, parse, run

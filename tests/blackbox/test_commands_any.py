@@ -1,7 +1,7 @@
 """RFC 3501 6.1 and 7: what holds in every state: greeting, CAPABILITY, NOOP, LOGOUT, errors."""
 import pytest
 
-from imapc import Closed, Lit
+from lib.imapc import Closed, Lit
 
 REQUIRED = ("IMAP4REV1 ENABLE ID IDLE NAMESPACE CHILDREN UNSELECT UIDPLUS MOVE LITERAL+ SASL-IR "
             "ESEARCH SEARCHRES WITHIN LIST-EXTENDED LIST-STATUS SPECIAL-USE CREATE-SPECIAL-USE "

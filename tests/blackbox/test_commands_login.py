@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from imapc import Lit, quote
+from lib.imapc import Lit, quote
 
 
 def plain(user, password, authzid=""):

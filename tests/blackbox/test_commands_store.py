@@ -1,7 +1,7 @@
 """STORE, EXPUNGE, COPY and flags: RFC 3501 6.4.3, 6.4.6, 6.4.7, 2.3.2; RFC 4315, RFC 6851."""
 import pytest
 
-from imapc import parse_set
+from lib.imapc import parse_set
 
 
 def flags_of(c, seq=1):

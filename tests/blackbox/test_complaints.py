@@ -6,18 +6,18 @@ import subprocess
 
 import pytest
 
-from imapc import Lit
-from jmap_sender import Sender, new_sender, serve_sending
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import WORKER, needs_worker
-from popc import Pop
-from server import ROOT, with_hooks
-from smtp_relay import Relay
+from lib.imapc import Lit
+from lib.jmap_sender import Sender, new_sender, serve_sending
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import WORKER, needs_worker
+from lib.popc import Pop
+from lib.server import ROOT, with_hooks
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 from test_keeping import fill, is_emptied, logged_in
 from test_reused_names import activate
 from test_trace import deliver, mails, program, trace
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

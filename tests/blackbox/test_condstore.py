@@ -3,8 +3,8 @@ import threading
 
 import pytest
 
-from imapc import Lit, parse_set
-from mails import simple_mail
+from lib.imapc import Lit, parse_set
+from lib.mails import simple_mail
 
 pytestmark = pytest.mark.needs("CONDSTORE")
 

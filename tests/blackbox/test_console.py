@@ -12,19 +12,19 @@ from urllib.parse import quote
 
 import pytest
 
-import imapc
-from consolec import Console
 from guard_admin import ROUTES, method_and_path
-from guard_site import BLOCK, DOMAIN, MASTER, OTHER_CUSTOMER, Site
-from lmtpc import Lmtp
-from mails import simple_mail
+from lib import imapc
+from lib.consolec import Console
+from lib.guard_site import BLOCK, DOMAIN, MASTER, OTHER_CUSTOMER, Site
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.ports import free_ports
+from lib.server import ROOT, Server, binary
+from lib.waiting import wait_until
 from panel import faults
-from ports import free_ports
-from server import ROOT, Server, binary
 from tidemark import panels
 from tidemark.account import table
 from tidemark.terminal import Terminal
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

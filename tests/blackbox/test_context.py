@@ -3,9 +3,9 @@ import random
 
 import pytest
 
-from imapc import Lit, parse_set
-from mails import simple_mail
-from variants import slow
+from lib.imapc import Lit, parse_set
+from lib.mails import simple_mail
+from lib.variants import slow
 
 pytestmark = pytest.mark.needs("CONTEXT=SEARCH", "CONTEXT=SORT")
 

@@ -3,8 +3,8 @@ import threading
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 from test_acl import People, refused
 
 pytestmark = pytest.mark.needs("ACL")

@@ -9,14 +9,14 @@ import subprocess
 
 import pytest
 
-import imapc
-from bitflips import LARGE, SMALL, append_all, bodies, files, flip, random_mail, write_to_files
-from damaged_store import contents, flip_record_length, manifest, record_offsets
-from erasure import run_erase
-from logfiles import newest, used
-from lost_bodies import scrub_now
-from server import ROOT, Server, binary, with_hooks
-from waiting import wait_until
+from lib import imapc
+from lib.bitflips import LARGE, SMALL, append_all, bodies, files, flip, random_mail, write_to_files
+from lib.damaged_store import contents, flip_record_length, manifest, record_offsets
+from lib.erasure import run_erase
+from lib.logfiles import newest, used
+from lib.lost_bodies import scrub_now
+from lib.server import ROOT, Server, binary, with_hooks
+from lib.waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("damages the files of bodies")]
 EXTRA = "partitions: 4\n"

@@ -6,12 +6,12 @@ import subprocess
 
 import pytest
 
-import imapc
-from mails import simple_mail
-from popc import Pop
-from server import ROOT, Server, binary, with_hooks
+from lib import imapc
+from lib.mails import simple_mail
+from lib.popc import Pop
+from lib.server import ROOT, Server, binary, with_hooks
+from lib.waiting import wait_until
 from test_acl import names
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 FOLDER = '"Deleted mail"'

@@ -3,8 +3,8 @@ import types
 
 import pytest
 
-from mtac import serve_mta
-from server import binary
+from lib.mtac import serve_mta
+from lib.server import binary
 from tidemark.admin import Admin
 from tidemark.mta import dns
 

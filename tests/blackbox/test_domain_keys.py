@@ -11,15 +11,15 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from domain_keys import (certificate, presented, presented_on, selectors, signing_selector,
-                         upload)
-from erasure import find, run_erase
-from managesievec import Sieve
-from mtac import Lookup, add_domain, serve_mta, tidemark
-from mtas import contents
-from ports import free_ports
-from server import ROOT, Admin
-from waiting import wait_until
+from lib.domain_keys import (certificate, presented, presented_on, selectors, signing_selector,
+                             upload)
+from lib.erasure import find, run_erase
+from lib.managesievec import Sieve
+from lib.mtac import Lookup, add_domain, serve_mta, tidemark
+from lib.mtas import contents
+from lib.ports import free_ports
+from lib.server import ROOT, Admin
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -10,13 +10,13 @@ from urllib.parse import quote
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.server import ROOT, Server
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 from panel import Panel, Reached, faults, token
-from server import ROOT, Server
-from smtp_relay import Relay
 from test_sieve import Filtered, codes
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

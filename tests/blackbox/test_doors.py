@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from server import ROOT, Server
+from lib.server import ROOT, Server
 from tidemark import first_accounts, messages
 
 pytestmark = pytest.mark.tidemark_only

@@ -8,9 +8,9 @@ import types
 
 import pytest
 
-import imapc
-from mails import simple_mail
-from server import ROOT, Server, binary
+from lib import imapc
+from lib.mails import simple_mail
+from lib.server import ROOT, Server, binary
 from tidemark import encryption, troubles
 
 pytestmark = pytest.mark.tidemark_only

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from server import binary
+from lib.server import binary
 
 CLUSTER = {"CLUSTER_ETCD": "http://127.0.0.1:1", "CLUSTER_ETCD_PLAIN_HTTP": "true",
            "CLUSTER_ADVERTISE": "127.0.0.1", "CLUSTER_KEY": "/missing"}

@@ -10,17 +10,16 @@ from types import SimpleNamespace
 
 import pytest
 
-import imapc
-import jmapc
-from cold_stores import await_packing
-from erasure import (DAY, Clock, append, bodies, fill_account, find, is_erased, marker, message,
-                     places, run_erase)
-from lmtpc import Lmtp
-from managesievec import Sieve
-from ports import free_ports
-from server import ROOT, binary, with_hooks
+from lib import imapc, jmapc
+from lib.cold_stores import await_packing
+from lib.erasure import (DAY, Clock, append, bodies, fill_account, find, is_erased, marker, message,
+                         places, run_erase)
+from lib.lmtpc import Lmtp
+from lib.managesievec import Sieve
+from lib.ports import free_ports
+from lib.server import ROOT, binary, with_hooks
+from lib.waiting import wait_until
 from test_jmap_mail import Mail
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -2,8 +2,8 @@
 partitions."""
 import pytest
 
-from erasure import append, find, marker, message
-from server import Server
+from lib.erasure import append, find, marker, message
+from lib.server import Server
 from test_erasure import back_up, erase, log_in, restart
 
 pytestmark = pytest.mark.tidemark_only

@@ -6,11 +6,11 @@ import subprocess
 
 import pytest
 
+from lib.variants import slow
 from tidemark import certificates
 from tidemark.etcd import Etcd
-from tidemark.node import machine_certificates
 from tidemark.machine import Machine
-from variants import slow
+from tidemark.node import machine_certificates
 
 pytestmark = pytest.mark.tidemark_only
 

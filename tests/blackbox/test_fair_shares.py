@@ -13,18 +13,18 @@ import threading
 
 import pytest
 
-from consolec import Console
 from guard_logins import external_password
-from guard_site import Site
-from imapc import Client, insecure_tls
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import Sieve, literal, needs_worker
-from push_service import Device, PushService
+from lib.consolec import Console
+from lib.guard_site import Site
+from lib.imapc import Client, insecure_tls
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import Sieve, literal, needs_worker
+from lib.push_service import Device, PushService
+from lib.variants import slow
+from lib.waiting import wait_until
 from stopped_threads import stopped_threads
 from test_jmap_sieve import Scripts
-from variants import slow
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

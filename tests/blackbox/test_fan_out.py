@@ -5,10 +5,10 @@ import random
 
 import pytest
 
-import imapc
-from imapc import Lit
-from mails import simple_mail
-from server import Server
+from lib import imapc
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from imapc import Lit
-from mails import crlf, simple_mail
+from lib.imapc import Lit
+from lib.mails import crlf, simple_mail
 
 MULTI = crlf(b"""From: "Smith, \\"J\\"" <j@example.org>
 To: a@example.net, Group: b@example.net, c@example.net;, Empty:;

@@ -7,8 +7,8 @@ import random
 
 import pytest
 
-import mails
-from imapc import Lit
+from lib import mails
+from lib.imapc import Lit
 from structure import tree
 
 LAWS = []

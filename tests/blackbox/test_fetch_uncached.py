@@ -3,9 +3,9 @@ import random
 
 import pytest
 
-import imapc
-from bitflips import append_all, random_mail
-from server import Server
+from lib import imapc
+from lib.bitflips import append_all, random_mail
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -5,19 +5,19 @@ import time
 
 import pytest
 
-import imapc
 import test_trace
-from consolec import Console
-from guard_site import BLOCK, HAS_SIEVE, NUMBERS
-from lmtpc import Lmtp
-from mails import simple_mail
-from mtas import Postfix, replaced
-from ports import free_ports
-from server import Server, binary
+from lib import imapc
+from lib.consolec import Console
+from lib.guard_site import BLOCK, HAS_SIEVE, NUMBERS
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.mtas import Postfix, replaced
+from lib.ports import free_ports
+from lib.server import Server, binary
+from lib.waiting import wait_until
 from test_backup import Place
 from test_console import console, signed_in, site, tool  # noqa: F401
 from tidemark.configuration import Configuration
-from waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")]
 

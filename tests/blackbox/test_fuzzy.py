@@ -1,7 +1,7 @@
 """SEARCH=FUZZY (RFC 6203): people type what they remember, and the best comes first."""
 import pytest
 
-from imapc import Lit
+from lib.imapc import Lit
 
 pytestmark = pytest.mark.needs("SEARCH=FUZZY")
 MAILS = (("Übersicht", "nothing"), ("Uebersicht der Straße", "nothing"),

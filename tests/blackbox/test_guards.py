@@ -16,9 +16,9 @@ import guard_deliveries  # noqa: E402
 import guard_logins  # noqa: E402
 import guard_mta  # noqa: E402
 import guard_push  # noqa: E402
-from guard_site import GUARDS, HAS_SIEVE, Site  # noqa: E402
-from server import ROOT  # noqa: E402
-from waiting import wait_until  # noqa: E402
+from lib.guard_site import GUARDS, HAS_SIEVE, Site  # noqa: E402
+from lib.server import ROOT  # noqa: E402
+from lib.waiting import wait_until  # noqa: E402
 
 pytestmark = pytest.mark.tidemark_only
 

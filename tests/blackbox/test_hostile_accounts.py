@@ -12,14 +12,14 @@ import threading
 
 import pytest
 
-from imapc import Lit
-from jmapc import CORE, MAIL, serve
-from server import is_sanitized, with_hooks
+from lib.imapc import Lit
+from lib.jmapc import CORE, MAIL, serve
+from lib.server import is_sanitized, with_hooks
+from lib.waiting import wait_until
 from test_jmap_bounds import MIB, multipart, send, status_of
 from test_jmap_mail import Mail
 from test_jmap_uploads import Login, charged, path_of, running
 from test_memory_budget import MESSAGE, REFUSALS, imap
-from waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only]
 

@@ -1,8 +1,8 @@
 """A message for a name that exists only as a parent creates that mailbox (M4)."""
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 from test_acl import people, refused  # noqa: F401
 
 pytestmark = pytest.mark.tidemark_only

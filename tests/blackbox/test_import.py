@@ -4,9 +4,9 @@ import base64
 
 import pytest
 
-import imapc
-from imapc import Lit
-from server import Server
+from lib import imapc
+from lib.imapc import Lit
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 
-import imapc
 import source_runs
-from moves import Program, at, contents, fill, instants
-from ports import free_ports
-from server import ROOT
+from lib import imapc
+from lib.moves import Program, at, contents, fill, instants
+from lib.ports import free_ports
+from lib.server import ROOT
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.slow,
               pytest.mark.skipif(os.getuid() != 0, reason="not root")]

@@ -4,8 +4,8 @@ import re
 import pytest
 
 import source_runs
+from lib.variants import slow
 from source_mock import DROP, Mail, mails
-from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 move = source_runs.move

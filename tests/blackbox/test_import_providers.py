@@ -1,10 +1,10 @@
 """The import's logins and its choice of folders, with mocks of Gmail and Exchange."""
 import pytest
 
-import dovecots
 import source_runs
-from imapc import Lit
-from moves import at, fill
+from lib import dovecots
+from lib.imapc import Lit
+from lib.moves import at, fill
 from source_mock import DROP, EXCHANGE, mails
 from tidemark.migrate.dovecot_version import is_2_4
 from tidemark.migrate.tidemark import Tidemark

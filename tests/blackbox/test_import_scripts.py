@@ -1,7 +1,7 @@
 """The import deletes a Sieve script only after the source has confirmed that it is gone."""
 import pytest
 
-from managesievec import Sieve, needs_worker, serve
+from lib.managesievec import Sieve, needs_worker, serve
 from source_runs import Move
 from tidemark.imap import Refused
 from tidemark.migrate import command

@@ -8,12 +8,12 @@ import urllib.parse
 import pytest
 
 import dovecot_users
-import imapc
-from jmap_sender import Sender, serve_sending
+from lib import imapc
+from lib.jmap_sender import Sender, serve_sending
+from lib.popc import Pop
+from lib.server import ROOT, Server, binary
+from lib.smtp_relay import Relay
 from panel import Panel, Reached, token
-from popc import Pop
-from server import HERE, ROOT, Server, binary
-from smtp_relay import Relay
 from test_mail_names import scram, start
 from test_users import deliver, ended, plain
 
@@ -189,7 +189,7 @@ def test_an_external_user_gets_no_second_account():
 @pytest.mark.ci
 def test_two_accounts_of_an_earlier_release_stay_separate(tmp_path):
     """Version 0.10.0 wrote the archive, which has nothing but these two accounts."""
-    with tarfile.open(os.path.join(HERE, "released", "two_spellings.tar.xz")) as t:
+    with tarfile.open(os.path.join(ROOT, "tests/blackbox/released", "two_spellings.tar.xz")) as t:
         t.extractall(tmp_path)
     s = Server(folder=str(tmp_path))
     start(s, "recipients: whole-address")

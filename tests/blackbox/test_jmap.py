@@ -7,10 +7,10 @@ from http.client import IncompleteRead
 
 import pytest
 
-from jmapc import CORE, Jmap, jmap_server, say, serve  # noqa: F401
+from lib.jmapc import CORE, Jmap, jmap_server, say, serve  # noqa: F401
+from lib.waiting import wait_until
 from test_account_show import Person
 from test_quota import ops_account
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -5,9 +5,9 @@ import socket
 
 import pytest
 
-from jmapc import CORE, MAIL, TIMEOUT, Jmap, jmap_server  # noqa: F401
+from lib.jmapc import CORE, MAIL, TIMEOUT, Jmap, jmap_server  # noqa: F401
+from lib.waiting import wait_until
 from test_jmap_mail import Mail, append, wire
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,9 +3,9 @@ import random
 
 import pytest
 
-from jmapc import jmap_server  # noqa: F401
+from lib.jmapc import jmap_server  # noqa: F401
+from lib.variants import slow
 from test_jmap_mail import Mail, append, letter, wire
-from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from jmap_sender import new_sender, serve_sending
-from jmapc import CORE
-from smtp_relay import Relay
+from lib.jmap_sender import new_sender, serve_sending
+from lib.jmapc import CORE
+from lib.smtp_relay import Relay
 
 pytestmark = pytest.mark.tidemark_only
 

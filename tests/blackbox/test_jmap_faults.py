@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from jmapc import CORE, MAIL, jmap_server  # noqa: F401
+from lib.jmapc import CORE, MAIL, jmap_server  # noqa: F401
 from test_jmap_mail import Mail, append, letter
 
 pytestmark = pytest.mark.tidemark_only

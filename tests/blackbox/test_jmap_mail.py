@@ -6,8 +6,8 @@ from email.message import EmailMessage
 
 import pytest
 
-from imapc import Lit
-from jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
+from lib.imapc import Lit
+from lib.jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,13 +3,13 @@ import random
 
 import pytest
 
-from imapc import Client
-from jmapc import jmap_server, serve  # noqa: F401
+from lib.imapc import Client
+from lib.jmapc import jmap_server, serve  # noqa: F401
+from lib.waiting import wait_until
 from test_acl import names
 from test_jmap_changes import state_of
 from test_jmap_mail import Mail, append, letter, mail, server  # noqa: F401
 from test_jmap_shared import ALL, team  # noqa: F401
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

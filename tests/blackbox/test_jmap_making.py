@@ -4,7 +4,7 @@ from email import message_from_bytes, policy
 
 import pytest
 
-from jmapc import jmap_server  # noqa: F401
+from lib.jmapc import jmap_server  # noqa: F401
 from test_jmap_faults import draft, inbox, mail, pytestmark, server  # noqa: F401
 
 LETTER = b"Received: by a; 1 Jan 2001 00:00:00 +0000\r\nSubject: old\r\n\r\nText.\r\n"

@@ -9,14 +9,14 @@ import time
 
 import pytest
 
-import erasure
-from guard_site import BLOCK, MASTER, Site
-from http_users import base64url
-from jmapc import Jmap
-from push_service import VAPID, Device, push_section
-from server import ROOT, binary, certificates
-from variants import slow
-from waiting import wait_until
+from lib import erasure
+from lib.guard_site import BLOCK, MASTER, Site
+from lib.http_users import base64url
+from lib.jmapc import Jmap
+from lib.push_service import VAPID, Device, push_section
+from lib.server import ROOT, binary, certificates
+from lib.variants import slow
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 WEEK = 7 * 86400

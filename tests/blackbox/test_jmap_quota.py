@@ -1,8 +1,8 @@
 """Quotas by JMAP (RFC 9425)."""
 import pytest
 
-from imapc import Lit
-from jmapc import CORE, MAIL, jmap_server  # noqa: F401
+from lib.imapc import Lit
+from lib.jmapc import CORE, MAIL, jmap_server  # noqa: F401
 from test_jmap_mail import Mail
 
 pytestmark = pytest.mark.tidemark_only

@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from jmapc import jmap_server  # noqa: F401
+from lib.jmapc import jmap_server  # noqa: F401
 from test_jmap_mail import Mail, wire
 from test_jmap_shared import Shared
 

@@ -9,11 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from imapc import Client
-from jmap_sender import SUBMISSION, Sender, envelope, new_sender, serve_sending
-from jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
-from smtp_relay import Relay
-from waiting import wait_until
+from lib.imapc import Client
+from lib.jmap_sender import SUBMISSION, Sender, envelope, new_sender, serve_sending
+from lib.jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 HOUR_MAX = 120

@@ -7,14 +7,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from imapc import Client
-from jmapc import CORE, MAIL, Jmap, jmap_server, serve  # noqa: F401
+from lib.imapc import Client
+from lib.jmapc import CORE, MAIL, Jmap, jmap_server, serve  # noqa: F401
+from lib.variants import slow
+from lib.waiting import wait_until
 from test_acl import names, put_into
 from test_jmap_changes import PROPERTIES, Cache, Meddler, Results, everything, state_of
 from test_jmap_mail import Mail, append, letter, wire
 from test_jmap_streams import Events
-from variants import slow
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

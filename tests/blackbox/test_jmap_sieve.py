@@ -4,11 +4,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import jmapc
-from jmapc import CORE, MAIL
-from lmtpc import Lmtp
-from managesievec import Sieve
-from ports import free_ports
+from lib import jmapc
+from lib.jmapc import CORE, MAIL
+from lib.lmtpc import Lmtp
+from lib.managesievec import Sieve
+from lib.ports import free_ports
 from test_jmap_mail import Mail
 
 pytestmark = pytest.mark.tidemark_only

@@ -7,9 +7,9 @@ import urllib.parse
 
 import pytest
 
-from jmapc import Jmap, jmap_server  # noqa: F401
-from mails import simple_mail
-from waiting import wait_until
+from lib.jmapc import Jmap, jmap_server  # noqa: F401
+from lib.mails import simple_mail
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

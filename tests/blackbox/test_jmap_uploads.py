@@ -9,10 +9,10 @@ from email import message_from_bytes, policy
 
 import pytest
 
-from jmapc import CORE, jmap_server, serve  # noqa: F401
+from lib.jmapc import CORE, jmap_server, serve  # noqa: F401
+from lib.waiting import wait_until
 from test_jmap_bounds import MIB, mail, pytestmark, send, server, status_of  # noqa: F401
 from test_jmap_mail import Mail
-from waiting import wait_until
 
 CHUNK = 128 * 1024
 

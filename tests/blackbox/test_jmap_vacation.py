@@ -4,12 +4,12 @@ from email import message_from_bytes, policy
 
 import pytest
 
-from imapc import Client
-from jmap_sender import VACATION, new_sender, serve_sending
-from jmapc import Jmap
-from lmtpc import Lmtp
-from mails import simple_mail
-from smtp_relay import Relay
+from lib.imapc import Client
+from lib.jmap_sender import VACATION, new_sender, serve_sending
+from lib.jmapc import Jmap
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.smtp_relay import Relay
 from test_jmap_streams import Events
 
 pytestmark = pytest.mark.tidemark_only

@@ -6,19 +6,19 @@ import subprocess
 
 import pytest
 
-import history
-from jmapc import serve
-from lmtpc import Lmtp
-from mails import simple_mail
-from popc import Pop
-from server import Server, with_hooks
+from lib import history
+from lib.jmapc import serve
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.popc import Pop
+from lib.server import Server, with_hooks
+from lib.waiting import wait_until
 from test_backup import Place
 from test_import import OLD, bring, enter, moved, settle
 from test_jmap_changes import PROPERTIES, Cache, Results, everything, state_of
 from test_jmap_mail import Mail, append, letter
 from test_jmap_shared import Shared
 from test_sieve import WORKER
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -6,12 +6,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from imapc import Client
-from jmapc import serve
-from server import Server, with_hooks
+from lib.imapc import Client
+from lib.jmapc import serve
+from lib.server import Server, with_hooks
+from lib.waiting import wait_until
 from test_jmap_mail import Mail
 from test_metadata import get
-from waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")]

@@ -3,9 +3,9 @@ import time
 
 import pytest
 
-import imapc
-from server import Server
-from waiting import wait_until
+from lib import imapc
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

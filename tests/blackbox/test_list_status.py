@@ -5,7 +5,7 @@ RFC 3501 6.3, RFC 2342, RFC 3348, RFC 5258 (LIST-EXTENDED), RFC 5819 (LIST-STATU
 """
 import pytest
 
-from imapc import Lit, quote, utf7
+from lib.imapc import Lit, quote, utf7
 
 
 def text(value):

@@ -4,10 +4,10 @@ import uuid
 
 import pytest
 
-import imapc
-from imapc import Closed, quote
-from lmtpc import stuff
-from mails import simple_mail
+from lib import imapc
+from lib.imapc import Closed, quote
+from lib.lmtpc import stuff
+from lib.mails import simple_mail
 
 MAIL = simple_mail(subject="by lmtp")
 

@@ -7,10 +7,10 @@ import uuid
 
 import pytest
 
-import imapc
-from scram import Scram
-from server import ROOT, Server, with_hooks
-from waiting import wait_until
+from lib import imapc
+from lib.scram import Scram
+from lib.server import ROOT, Server, with_hooks
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -1,10 +1,10 @@
 """limits.command-length: long message sets, sent to the leader as if it were another node."""
 import pytest
 
-import imapc
-from mails import simple_mail
-from server import Server
-from waiting import wait_until
+from lib import imapc
+from lib.mails import simple_mail
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 LIMIT = 2 * 1024 * 1024

@@ -6,12 +6,12 @@ import shutil
 
 import pytest
 
-import imapc
-from bitflips import LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail
-from erasure import find, marker, message, run_erase
-from lost_bodies import SMALL_FILES, assert_served, erase, named, reports, scrub_now
-from server import Server
-from waiting import wait_until
+from lib import imapc
+from lib.bitflips import LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail
+from lib.erasure import find, marker, message, run_erase
+from lib.lost_bodies import SMALL_FILES, assert_served, erase, named, reports, scrub_now
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.local_bodies("damages the files that hold bodies")]

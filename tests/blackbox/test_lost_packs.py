@@ -7,17 +7,16 @@ import shutil
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, assert_consistent, random_mail, run_script, scrub
-from cold_commands import cold, health_problems, wait_packed
-from cold_stores import S3Mock, cold_section
-from erasure import run_erase
-from lost_bodies import assert_served
-from packing import DAILY, packs, reasons, total
+from lib.bitflips import LARGE, SMALL, append_all, assert_consistent, random_mail, run_script, scrub
+from lib.cold_commands import cold, health_problems, wait_packed
+from lib.cold_stores import S3Mock, cold_section
+from lib.erasure import run_erase
+from lib.lost_bodies import assert_served
+from lib.packing import DAILY, packs, reasons, total
+from lib.waiting import wait_until
 from test_backup import Place
-from test_backup_lost import SOON, share_of
-from test_backup_lost import named as named_missing
+from test_backup_lost import SOON, named as named_missing, share_of
 from test_trace import trace
-from waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.local_bodies("backs up the bodies before it packs them")]

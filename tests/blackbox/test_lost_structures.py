@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from bitflips import append_all, files, flip
-from imapc import Client
-from jmapc import CORE, MAIL, Jmap, serve
-from mails import simple_mail
+from lib.bitflips import append_all, files, flip
+from lib.imapc import Client
+from lib.jmapc import CORE, MAIL, Jmap, serve
+from lib.mails import simple_mail
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.local_bodies("damages the file that holds a body")]

@@ -10,12 +10,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from server import ROOT, binary
+from lib.server import ROOT, binary
 from tidemark import connection_limit, machine as machines
-from tidemark.node import paths, restart, services as service_module
 from tidemark.configuration import Configuration
 from tidemark.machine import Machine
 from tidemark.messages import Trouble
+from tidemark.node import paths, restart, services as service_module
 from tidemark.node.services import Services
 
 pytestmark = pytest.mark.tidemark_only

@@ -5,14 +5,13 @@ import timeit
 import pytest
 
 import dovecot_users
-import imapc
-from managesievec import Sieve, needs_worker
-from managesievec import serve as serve_sieve
-from popc import Pop
-from scram import Scram
-from server import Server
+from lib import imapc
+from lib.managesievec import Sieve, needs_worker, serve as serve_sieve
+from lib.popc import Pop
+from lib.scram import Scram
+from lib.server import Server
+from lib.waiting import wait_until
 from test_users import plain
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

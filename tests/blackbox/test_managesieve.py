@@ -5,11 +5,10 @@ import uuid
 
 import pytest
 
-import imapc
-import scram
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import Sieve, literal, needs_worker, serve
+from lib import imapc, scram
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import Sieve, literal, needs_worker, serve
 
 pytestmark = [pytest.mark.tidemark_only, needs_worker]
 

@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 
-import imapc
-from erasure import append, find, marker, message, run_erase
-from server import ROOT, Server, binary
-from waiting import wait_until
+from lib import imapc
+from lib.erasure import append, find, marker, message, run_erase
+from lib.server import ROOT, Server, binary
+from lib.waiting import wait_until
 
 NAMES = ["user%d" % n for n in range(8)]
 

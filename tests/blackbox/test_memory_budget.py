@@ -7,13 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from imapc import Client, Lit
-from jmapc import CORE, serve
-from server import is_sanitized
+from lib.imapc import Client, Lit
+from lib.jmapc import CORE, serve
+from lib.server import is_sanitized
+from lib.waiting import wait_until
 from test_jmap_bounds import MIB, send, status_of
 from test_jmap_mail import Mail
 from test_jmap_uploads import Login, charged, running
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from imapc import Lit
-from server import Server
+from lib.imapc import Lit
+from lib.server import Server
 from test_acl import People
 
 pytestmark = pytest.mark.tidemark_only
@@ -227,7 +227,7 @@ def test_what_the_operator_says_and_a_restart():
 
 
 def check_restart(server):
-    from imapc import Client
+    from lib.imapc import Client
     server.admin.add("u", "p")
     c = Client(server.host, server.ports["imap"])
     c.login("u", "p")
@@ -248,7 +248,7 @@ def check_restart(server):
 
 def test_until_all_nodes_know_it():
     """A node of a cluster that is not finalized: nothing is offered, and the answer says why."""
-    from imapc import Client
+    from lib.imapc import Client
     server = Server(env={"TIDEMARK_PROTOCOL": "1"})
     try:
         server.start()

@@ -10,9 +10,9 @@ import random
 
 import pytest
 
-from imapc import Lit, parse_set
-from mails import simple_mail
-from variants import slow
+from lib.imapc import Lit, parse_set
+from lib.mails import simple_mail
+from lib.variants import slow
 
 SYSTEM = [r"\Seen", r"\Flagged", r"\Answered", r"\Deleted", r"\Draft"]
 KEYWORDS = ["red", "green", "$blue"]

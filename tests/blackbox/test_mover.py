@@ -13,14 +13,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from lib.server import ROOT
+from lib.variants import slow
+from tidemark import imap
 from tidemark.migrate import choice, dovecot, many, script_names, scripts, to_maildir
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.here import Here
 from tidemark.migrate.mail import Result
 from tidemark.migrate.nodes import Nodes
-from server import ROOT
-from tidemark import imap
-from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 MODULES = os.path.join(ROOT, "ops", "python")

@@ -6,12 +6,12 @@ import threading
 
 import pytest
 
-import dovecots
-from imapc import Lit
-from moves import (FOLDERS, Person, Program, at, bring, contents, export, fill, fill_many, instants,
-                   unique_ids, use)
-from server import ROOT, Server
-from waiting import wait_until
+from lib import dovecots
+from lib.imapc import Lit
+from lib.moves import (FOLDERS, Person, Program, at, bring, contents, export, fill, fill_many,
+                       instants, unique_ids, use)
+from lib.server import ROOT, Server
+from lib.waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")]

@@ -6,9 +6,9 @@ import threading
 
 import pytest
 
-import dovecots
-from imapc import Lit
-from moves import Person, Program, at, bring, contents, fill, fill_many, unique_ids
+from lib import dovecots
+from lib.imapc import Lit
+from lib.moves import Person, Program, at, bring, contents, fill, fill_many, unique_ids
 from tidemark.migrate import dovecot_version
 
 pytestmark = [pytest.mark.tidemark_only,

@@ -7,9 +7,9 @@ import shutil
 
 import pytest
 
-import dovecots
-from moves import Person, at, bring, contents, fill, unique_ids
-from server import Server
+from lib import dovecots
+from lib.moves import Person, at, bring, contents, fill, unique_ids
+from lib.server import Server
 from tidemark.migrate.dovecot_version import is_2_4
 
 pytestmark = [pytest.mark.tidemark_only,

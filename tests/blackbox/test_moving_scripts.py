@@ -6,9 +6,9 @@ import subprocess
 
 import pytest
 
-import dovecots
-from managesievec import Sieve, needs_worker, serve
-from server import ROOT
+from lib import dovecots
+from lib.managesievec import Sieve, needs_worker, serve
+from lib.server import ROOT
 
 pytestmark = [pytest.mark.tidemark_only, needs_worker]
 

@@ -6,10 +6,10 @@ from xml.etree import ElementTree
 
 import pytest
 
-from jmapc import Jmap
-from mtac import (SERVICES, Connection, Lookup, Policy, Sasl, add_alias, add_domain, b64,
-                  edit_config, fill, serve_mta, tidemark)
-from server import binary
+from lib.jmapc import Jmap
+from lib.mtac import (SERVICES, Connection, Lookup, Policy, Sasl, add_alias, add_domain, b64,
+                      edit_config, fill, serve_mta, tidemark)
+from lib.server import binary
 from tidemark.configuration import Configuration
 
 pytestmark = pytest.mark.tidemark_only

@@ -1,8 +1,8 @@
 """MULTISEARCH (RFC 7377): ESEARCH over several mailboxes."""
 import pytest
 
-from imapc import Lit, parse_set
-from mails import simple_mail
+from lib.imapc import Lit, parse_set
+from lib.mails import simple_mail
 
 pytestmark = pytest.mark.needs("MULTISEARCH")
 

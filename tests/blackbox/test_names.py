@@ -10,8 +10,8 @@ import time
 
 import pytest
 
-from imapc import Client, Lit, Response
-from server import ROOT, Server
+from lib.imapc import Client, Lit, Response
+from lib.server import ROOT, Server
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-from imapc import Client, Closed, utf7
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import ROOT, Server
+from lib.imapc import Client, Closed, utf7
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import ROOT, Server
 
 pytestmark = pytest.mark.tidemark_only
 

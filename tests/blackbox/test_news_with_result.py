@@ -4,11 +4,11 @@ import contextlib
 
 import pytest
 
-import imapc
-from imapc import Lit
-from mails import simple_mail
-from server import Server
-from variants import slow
+from lib import imapc
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import Server
+from lib.variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 

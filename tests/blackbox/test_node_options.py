@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from server import ROOT, binary
+from lib.server import ROOT, binary
 from tidemark.cli.parser import parse
 from tidemark.cli.table import load
 from tidemark.configuration import Configuration

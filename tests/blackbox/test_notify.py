@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from imapc import Lit, parse_set, quote
-from mails import simple_mail
+from lib.imapc import Lit, parse_set, quote
+from lib.mails import simple_mail
 
 pytestmark = pytest.mark.needs("NOTIFY")
 

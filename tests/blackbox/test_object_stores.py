@@ -11,14 +11,14 @@ from email.utils import formatdate
 
 import pytest
 
-from cold_stores import S3Mock, file_store
 from http_proxy import HttpProxy
-from ports import free_ports
-from radosgw import Radosgw
-from s3_signing import write_credentials
-from server import binary, certificates
-from variants import slow
-from waiting import wait_until
+from lib.cold_stores import S3Mock, file_store
+from lib.ports import free_ports
+from lib.radosgw import Radosgw
+from lib.s3_signing import write_credentials
+from lib.server import binary, certificates
+from lib.variants import slow
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -12,9 +12,9 @@ import subprocess
 
 import pytest
 
-from consolec import Console
-from ports import free_ports
-from server import ROOT, binary
+from lib.consolec import Console
+from lib.ports import free_ports
+from lib.server import ROOT, binary
 from tidemark.cluster import cluster
 
 pytestmark = pytest.mark.tidemark_only

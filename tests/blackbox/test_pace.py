@@ -6,11 +6,11 @@ import time
 
 import pytest
 
-from imapc import Lit
-from lmtpc import Lmtp
-from mails import simple_mail
-from popc import Pop
-from server import ROOT
+from lib.imapc import Lit
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.popc import Pop
+from lib.server import ROOT
 
 pytestmark = pytest.mark.tidemark_only
 CREDIT = 60  # commands that may come at once, if one a second is allowed

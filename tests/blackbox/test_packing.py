@@ -5,14 +5,14 @@ import time
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, random_mail, scrub
-from cold_commands import node_reports, wait_packed
-from cold_stores import S3Mock, flipped, pack_objects
-from imapc import Lit
-from mails import simple_mail
-from packing import DAILY, FAST, Node, packs, reasons, total, wait_rounds
-from variants import slow
-from waiting import wait_until
+from lib.bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, random_mail, scrub
+from lib.cold_commands import node_reports, wait_packed
+from lib.cold_stores import S3Mock, flipped, pack_objects
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.packing import DAILY, FAST, Node, packs, reasons, total, wait_rounds
+from lib.variants import slow
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

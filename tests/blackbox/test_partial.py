@@ -1,8 +1,8 @@
 """ESORT (RFC 5267 3) and PARTIAL (RFC 9394) for SEARCH, SORT and UID FETCH."""
 import pytest
 
-from imapc import Lit, parse_set
-from mails import simple_mail
+from lib.imapc import Lit, parse_set
+from lib.mails import simple_mail
 
 
 @pytest.fixture

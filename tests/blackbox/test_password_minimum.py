@@ -3,9 +3,9 @@ import imaplib
 
 import pytest
 
-from consolec import Console
-from ports import free_ports
-from server import Server, binary
+from lib.consolec import Console
+from lib.ports import free_ports
+from lib.server import Server, binary
 from tidemark.configuration import Configuration
 from tidemark.migrate.admin import Admin
 

@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-import imapc
-from mails import simple_mail
-from popc import Pop
-from scram import Scram
-from server import Server, is_sanitized
+from lib import imapc
+from lib.mails import simple_mail
+from lib.popc import Pop
+from lib.scram import Scram
+from lib.server import Server, is_sanitized
 
 pytestmark = pytest.mark.tidemark_only
 

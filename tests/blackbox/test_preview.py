@@ -1,8 +1,8 @@
 """FETCH PREVIEW (RFC 8970)."""
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 pytestmark = pytest.mark.needs("PREVIEW")
 

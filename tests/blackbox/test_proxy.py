@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-from imapc import Client, Closed
-from lmtpc import Lmtp
-from popc import Pop
-from server import Server
+from lib.imapc import Client, Closed
+from lib.lmtpc import Lmtp
+from lib.popc import Pop
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 

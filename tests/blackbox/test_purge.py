@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from server import ROOT
+from lib.server import ROOT
 
 pytestmark = pytest.mark.tidemark_only
 

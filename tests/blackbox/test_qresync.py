@@ -3,7 +3,7 @@ import os
 
 import pytest
 
-from imapc import Lit
+from lib.imapc import Lit
 
 pytestmark = pytest.mark.needs("QRESYNC")
 

@@ -6,11 +6,11 @@ import threading
 
 import pytest
 
-import imapc
-from imapc import Lit
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import ROOT, Server, binary
+from lib import imapc
+from lib.imapc import Lit
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import ROOT, Server, binary
 
 pytestmark = pytest.mark.tidemark_only
 MAIL = simple_mail(subject="counted")

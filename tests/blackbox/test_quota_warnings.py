@@ -7,12 +7,12 @@ import uuid
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import Server, binary
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import Server, binary
+from lib.waiting import wait_until
 from test_import import OLD, bring, enter
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 WARNINGS = """partitions: 4

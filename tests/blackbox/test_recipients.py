@@ -6,14 +6,14 @@ from urllib.parse import quote
 
 import pytest
 
-import imapc
-from jmap_sender import new_sender
-from lmtpc import Lmtp
-from mails import simple_mail
-from mtac import Lookup, Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
-from smtp_relay import Relay
+from lib import imapc
+from lib.jmap_sender import new_sender
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.mtac import Lookup, Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 from test_sieve import pytestmark  # noqa: F401
-from waiting import wait_until
 
 NUMBERS = itertools.count()
 MISSING = "NOTFOUND "

@@ -5,11 +5,11 @@ from types import SimpleNamespace
 import pytest
 
 import released
-from bitflips import scrub
-from imapc import Lit
-from jmapc import CORE
-from managesievec import needs_worker
-from ports import free_ports
+from lib.bitflips import scrub
+from lib.imapc import Lit
+from lib.jmapc import CORE
+from lib.managesievec import needs_worker
+from lib.ports import free_ports
 from test_jmap_changes import PROPERTIES, Cache, everything
 from test_jmap_mail import Mail
 from test_trace import trace

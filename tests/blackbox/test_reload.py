@@ -3,8 +3,8 @@ import signal
 
 import pytest
 
-from imapc import Client
-from server import Server
+from lib.imapc import Client
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 

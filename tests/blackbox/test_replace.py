@@ -3,9 +3,9 @@ import threading
 
 import pytest
 
-from imapc import Client, Lit
-from mails import simple_mail
-from server import Server
+from lib.imapc import Client, Lit
+from lib.mails import simple_mail
+from lib.server import Server
 from test_acl import People
 
 pytestmark = pytest.mark.needs("REPLACE")

@@ -13,9 +13,9 @@ import select
 
 import pytest
 
-from imapc import Client, Lit, parse_set
-from mails import simple_mail
-from variants import slow
+from lib.imapc import Client, Lit, parse_set
+from lib.mails import simple_mail
+from lib.variants import slow
 
 pytestmark = [pytest.mark.needs("QRESYNC"), pytest.mark.tidemark_only]
 

@@ -9,11 +9,11 @@ import threading
 
 import pytest
 
-import imapc
-from jmap_sender import Sender, new_sender, serve_sending
-from lmtpc import Lmtp
-from managesievec import WORKER
-from smtp_relay import Relay
+from lib import imapc
+from lib.jmap_sender import Sender, new_sender, serve_sending
+from lib.lmtpc import Lmtp
+from lib.managesievec import WORKER
+from lib.smtp_relay import Relay
 from test_jmap_sending import begin_sending
 
 pytestmark = pytest.mark.tidemark_only

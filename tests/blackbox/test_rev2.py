@@ -11,8 +11,8 @@ words for clients.
 """
 import pytest
 
-from imapc import Client, Closed, Lit, quote
-from mails import simple_mail
+from lib.imapc import Client, Closed, Lit, quote
+from lib.mails import simple_mail
 
 pytestmark = pytest.mark.needs("IMAP4REV2")
 

@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from imapc import Closed, Lit
-from mails import simple_mail
+from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -7,9 +7,9 @@ import uuid
 
 import pytest
 
-import imapc
 import libssl
-from scram import Scram
+from lib import imapc
+from lib.scram import Scram
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -9,13 +9,13 @@ import signal
 
 import pytest
 
-import imapc
-from bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
-                      flip_in_mail, random_mail, run_script, scrub)
-from cold_stores import await_packing
-from logfiles import newest
-from server import Server, with_hooks
-from waiting import wait_until
+from lib import imapc
+from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
+                          flip_in_mail, random_mail, run_script, scrub)
+from lib.cold_stores import await_packing
+from lib.logfiles import newest
+from lib.server import Server, with_hooks
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,8 +3,8 @@ import datetime
 
 import pytest
 
-from imapc import Lit, parse_set
-from mails import crlf, load, simple_mail
+from lib.imapc import Lit, parse_set
+from lib.mails import crlf, load, simple_mail
 
 
 @pytest.fixture

@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-import imapc
-from imapc import Lit
-from mails import all_names, load, simple_mail
-from server import Server
+from lib import imapc
+from lib.imapc import Lit
+from lib.mails import all_names, load, simple_mail
+from lib.server import Server
 
 LIMIT = 120.0
 WORDS = ("Überweisung Straße STRASSE naïve café cafe\u0301 Ångström résumé İstanbul ılık ἀρχή "

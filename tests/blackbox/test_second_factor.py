@@ -6,14 +6,14 @@ import pytest
 
 import guard_logins
 import guard_mta
-from authenticator import ROUTE, Authenticator, enroll
-from consolec import Console
 from guard_logins import access_token, application_password, master_password, master_token
-from guard_site import HAS_SIEVE, MASTER, Site
-from ports import free_ports
-from server import Server
+from lib.authenticator import ROUTE, Authenticator, enroll
+from lib.consolec import Console
+from lib.guard_site import HAS_SIEVE, MASTER, Site
+from lib.ports import free_ports
+from lib.server import Server
+from lib.waiting import wait_until
 from test_console import console, signed_in, tool, with_role
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

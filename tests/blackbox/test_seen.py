@@ -1,9 +1,9 @@
 """\\Seen in shared mailboxes: each reader's own, or common (RFC 4314 4 and 5.2; 7162)."""
 import pytest
 
-from imapc import Client, Lit
-from mails import simple_mail
-from server import Server
+from lib.imapc import Client, Lit
+from lib.mails import simple_mail
+from lib.server import Server
 from test_acl import People, refused, text
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.needs("ACL")]

@@ -7,17 +7,17 @@ import subprocess
 
 import pytest
 
-from jmap_sender import Sender, envelope
-from mails import simple_mail
-from mtac import Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
-from mtas import Exim, Postfix
-from server import ROOT, Admin, binary
-from smtp_relay import Relay
-from submissions import (FAR, begin, check_ended_sessions, check_limit, counts, delivered,
-                         logged_in, submit)
+from lib.jmap_sender import Sender, envelope
+from lib.mails import simple_mail
+from lib.mtac import Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
+from lib.mtas import Exim, Postfix
+from lib.server import ROOT, Admin, binary
+from lib.smtp_relay import Relay
+from lib.submissions import (FAR, begin, check_ended_sessions, check_limit, counts, delivered,
+                             logged_in, submit)
+from lib.waiting import wait_until
 from tidemark.machine import Machine
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 NUMBERS = itertools.count()

@@ -7,9 +7,9 @@ import threading
 
 import pytest
 
-from imapc import Closed, Lit
-from mails import simple_mail
-from variants import slow
+from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
+from lib.variants import slow
 
 
 def kinds(r):

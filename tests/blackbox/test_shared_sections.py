@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from server import binary
+from lib.server import binary
 from tidemark.machine import Machine
 from tidemark.messages import Trouble
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections

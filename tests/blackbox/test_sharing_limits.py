@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from imapc import Client
-from server import Server
+from lib.imapc import Client
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 

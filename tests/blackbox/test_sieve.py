@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import Server, binary
-from smtp_relay import Relay
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import Server, binary
+from lib.smtp_relay import Relay
 
 WORKER = os.path.join(os.path.dirname(binary()), "tidemark-sieve")
 pytestmark = [pytest.mark.tidemark_only,

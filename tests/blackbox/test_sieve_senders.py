@@ -4,11 +4,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from imapc import Client
-from jmap_sender import new_sender, serve_sending
-from lmtpc import Lmtp
-from mails import simple_mail
-from smtp_relay import Relay
+from lib.imapc import Client
+from lib.jmap_sender import new_sender, serve_sending
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.smtp_relay import Relay
 from test_sieve import pytestmark  # noqa: F401
 
 ANN = "ann@a.example"

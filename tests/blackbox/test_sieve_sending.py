@@ -3,10 +3,10 @@ import threading
 
 import pytest
 
-from mails import simple_mail
-from smtp_relay import Relay
+from lib.mails import simple_mail
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 from test_sieve import Filtered, codes, hop, pytestmark, told  # noqa: F401
-from waiting import wait_until
 
 HOUR_MAX = 30
 

@@ -9,10 +9,10 @@ from contextlib import closing
 import pytest
 
 import sort_model as model
-from imapc import Client, Lit
-from mails import simple_mail
-from server import Server
-from waiting import wait_until
+from lib.imapc import Client, Lit
+from lib.mails import simple_mail
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.needs("SORT")
 KEYS = ["ARRIVAL", "CC", "DATE", "FROM", "SIZE", "SUBJECT", "TO"]

@@ -5,11 +5,11 @@ import uuid
 
 import pytest
 
-import imapc
-from jmapc import CORE, MAIL, Jmap, serve
-from mails import simple_mail
+from lib import imapc
+from lib.jmapc import CORE, MAIL, Jmap, serve
+from lib.mails import simple_mail
+from lib.waiting import wait_until
 from rspamd_mock import RspamdMock
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -10,18 +10,18 @@ import time
 
 import pytest
 
-import erasure
-from bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
-                      flip_in_mail, random_mail, run_script, scrub)
-from cold_commands import wait_packed
-from cold_stores import S3Mock, cold_section
-from imapc import Lit
-from lmtpc import Lmtp
-from packing import FAST, packs, reasons, wait_rounds
-from server import Admin, with_hooks
-from standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
-                      run_command, standby_port)
-from waiting import wait_until
+from lib import erasure
+from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
+                          flip_in_mail, random_mail, run_script, scrub)
+from lib.cold_commands import wait_packed
+from lib.cold_stores import S3Mock, cold_section
+from lib.imapc import Lit
+from lib.lmtpc import Lmtp
+from lib.packing import FAST, packs, reasons, wait_rounds
+from lib.server import Admin, with_hooks
+from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
+                          run_command, standby_port)
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,9 +3,9 @@ import subprocess
 
 import pytest
 
-from server import ROOT, Server
+from lib.server import ROOT, Server
+from lib.waiting import wait_until
 from tidemark import figures, troubles
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
+from lib.server import ROOT, Admin
+from lib.waiting import wait_until
 from panel import Panel, Reached, token
-from server import ROOT, Admin
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

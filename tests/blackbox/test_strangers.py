@@ -9,9 +9,9 @@ import time
 
 import pytest
 
-import imapc
-from scram import Scram
-from server import ROOT, Server, issue, openssl
+from lib import imapc
+from lib.scram import Scram
+from lib.server import ROOT, Server, issue, openssl
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,11 +3,11 @@ import os
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import WORKER
-from server import Server
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import WORKER
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 needs_sieve = pytest.mark.skipif(not os.path.exists(WORKER), reason="built without dovecot-dev")

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from server import ROOT, Server
+from lib.server import ROOT, Server
 from tidemark.cores import allowed_cores
 
 pytestmark = pytest.mark.tidemark_only

@@ -3,9 +3,9 @@ import os
 
 import pytest
 
-from server import Server, free_ports
+from lib.server import Server, free_ports
+from lib.waiting import wait_until
 from stopped_threads import first_word
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

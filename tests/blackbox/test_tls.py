@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-import imapc
-from server import Server, issue
+from lib import imapc
+from lib.server import Server, issue
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from returning_client import ReturningClient
-from server import Server, issue
+from lib.returning_client import ReturningClient
+from lib.server import Server, issue
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import Sieve, needs_worker, serve
-from server import ROOT, Server
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import Sieve, needs_worker, serve
+from lib.server import ROOT, Server
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -6,8 +6,8 @@ import types
 
 import pytest
 
-import imapc
-from mails import simple_mail
+from lib import imapc
+from lib.mails import simple_mail
 from panel import Panel, Reached, token
 from test_trace import deliver, mails, program, steps, trace
 

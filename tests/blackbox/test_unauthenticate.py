@@ -4,7 +4,7 @@ import zlib
 
 import pytest
 
-from imapc import Lit, Mirror, quote
+from lib.imapc import Lit, Mirror, quote
 
 pytestmark = pytest.mark.needs("UNAUTHENTICATE")
 

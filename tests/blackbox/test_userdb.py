@@ -4,12 +4,12 @@ import signal
 import pytest
 
 import dovecot_users
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import Server
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import Server
+from lib.waiting import wait_until
 from tidemark.migrate import dovecot_version
-from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 LARGE = simple_mail(body=("x" * 98 + "\r\n") * 530)

@@ -5,12 +5,11 @@ import uuid
 import pytest
 
 import dovecot_users
-import http_users
-import imapc
-from lmtpc import Lmtp
-from scram import Scram
-from server import Server
-from waiting import wait_until
+from lib import http_users, imapc
+from lib.lmtpc import Lmtp
+from lib.scram import Scram
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -1,7 +1,7 @@
 """UTF8=ACCEPT (RFC 6855)."""
 import pytest
 
-from imapc import Lit, quote
+from lib.imapc import Lit, quote
 
 pytestmark = pytest.mark.needs("UTF8=ACCEPT")
 

@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-import imapc
-from imapc import Lit
-from lmtpc import Lmtp
-from mails import simple_mail
-from server import Server
+from lib import imapc
+from lib.imapc import Lit
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 MB = 1 << 20

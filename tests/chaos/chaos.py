@@ -10,17 +10,12 @@ import subprocess
 import sys
 import time
 
+from faults import Faults
+from lib import clients, matrix, nets, replicas
+from lib.clusters import Cluster
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(ROOT, "tests", "cluster"), os.path.join(ROOT, "tests", "blackbox")]
-
-import clients  # noqa: E402
-import matrix  # noqa: E402
-import nets  # noqa: E402
-import replicas  # noqa: E402
-from clusters import Cluster  # noqa: E402
-from faults import Faults  # noqa: E402
-
 SERVES_LIMIT = 30.0   # seconds until every partition takes changes again after a fault
 WHOLE_LIMIT = 120.0   # ... until everything is whole again
 VERDICT_LIMIT = 240.0  # ... until the checker has its verdict, besides as long as it ran

@@ -9,7 +9,7 @@ import urllib.parse
 
 import pytest
 
-from ports import free_ports
+from lib.ports import free_ports
 from programs import need, until
 
 INSTALLED = "/var/lib/roundcube"

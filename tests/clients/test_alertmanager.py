@@ -9,16 +9,15 @@ import urllib.request
 import pytest
 import yaml
 
-import http_users
-import imapc
-from jmap_sender import new_sender, serve_sending
-from lmtpc import Lmtp
-from mails import simple_mail
-from ports import free_ports
-from server import ROOT
-from smtp_relay import Relay
+from lib import http_users, imapc
+from lib.jmap_sender import new_sender, serve_sending
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.ports import free_ports
+from lib.server import ROOT
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 from test_prometheus import ALERTS, FOLDER, tool
-from waiting import wait_until
 
 CONFIG = os.path.join(FOLDER, "alertmanager.yml")
 PACKAGE = "prometheus-alertmanager"

@@ -1,8 +1,8 @@
 """curl: read, list, search, append, flag."""
 import pytest
 
-from imapc import utf7
-from mails import simple_mail
+from lib.imapc import utf7
+from lib.mails import simple_mail
 from programs import need, run
 
 

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from mails import simple_mail
+from lib.mails import simple_mail
 from programs import until
 
 LIMIT = 120

@@ -5,9 +5,9 @@ import socket
 
 import pytest
 
+from lib import jmapc
+from lib.server import ROOT, Server
 from programs import run
-import jmapc
-from server import ROOT, Server
 
 UNPACKED = os.path.join(ROOT, "build", "fail2ban")  # by ops/test: installed, it would ban people
 

@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from mails import load, simple_mail
+from lib.mails import load, simple_mail
 from programs import left, need, run
 
 ODD = ["reply.eml", "similar_boundaries.eml",

@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-from imapc import Client
-from ports import free_ports
+from lib.imapc import Client
+from lib.ports import free_ports
+from lib.server import Server
 from programs import need, until
-from server import Server
 
 CONFIG = """\
 defaults

@@ -1,7 +1,7 @@
 """interimap: two accounts are kept the same by QRESYNC alone, changes on both sides."""
 import pytest
 
-from mails import load
+from lib.mails import load
 from programs import need, run
 
 CONFIG = """\

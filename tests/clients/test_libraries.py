@@ -11,7 +11,7 @@ import shutil
 
 import pytest
 
-from mails import all_names, load
+from lib.mails import all_names, load
 from programs import need, run
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rounds")

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from imapc import Lit
-from mails import load, simple_mail
+from lib.imapc import Lit
+from lib.mails import load, simple_mail
 from programs import left, need, run
 
 CONFIG = """\

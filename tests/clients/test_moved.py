@@ -5,11 +5,11 @@ import shutil
 
 import pytest
 
-import dovecots
 import test_mbsync
 import test_offlineimap
-from imapc import Client
-from moves import Program, bring, export, fill
+from lib import dovecots
+from lib.imapc import Client
+from lib.moves import Program, bring, export, fill
 from programs import need, run
 
 pytestmark = pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")

@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 
-from mails import simple_mail
+from lib.mails import simple_mail
 from programs import need, run, until
 
 CONFIG = """\

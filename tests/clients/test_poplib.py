@@ -4,7 +4,7 @@ import ssl
 
 import pytest
 
-from mails import simple_mail
+from lib.mails import simple_mail
 from programs import left, need, run
 
 pytestmark = pytest.mark.tidemark_only

@@ -3,11 +3,11 @@ import smtplib
 
 import pytest
 
-import imapc
-from jmap_sender import new_sender
-from mails import simple_mail
-from mtac import fill, serve_mta
-from mtas import Postfix
+from lib import imapc
+from lib.jmap_sender import new_sender
+from lib.mails import simple_mail
+from lib.mtac import fill, serve_mta
+from lib.mtas import Postfix
 from programs import until
 
 pytestmark = pytest.mark.tidemark_only

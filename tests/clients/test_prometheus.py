@@ -15,9 +15,9 @@ import urllib.request
 
 import pytest
 
-from lmtpc import Lmtp
-from ports import free_ports
-from server import ROOT
+from lib.lmtpc import Lmtp
+from lib.ports import free_ports
+from lib.server import ROOT
 
 FOLDER = os.path.join(ROOT, "ops", "monitoring")
 ALERTS = os.path.join(FOLDER, "alerts.yml")

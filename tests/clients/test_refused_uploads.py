@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 
-from jmapc import MAIL, Jmap, serve
-from ports import free_ports
+from lib.jmapc import MAIL, Jmap, serve
+from lib.ports import free_ports
+from lib.server import ROOT
 from programs import need, until
-from server import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -7,13 +7,13 @@ import subprocess
 
 import pytest
 
-import imapc
-from mails import simple_mail
-from server import ROOT, Server, binary
+from lib import imapc
+from lib.mails import simple_mail
+from lib.server import ROOT, Server, binary
+from lib.waiting import wait_until
 from tidemark.backup.vault import Vault
 from tidemark.offsite import verifying
 from tidemark.offsite.restic import Restic
-from waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not shutil.which("restic"), reason="restic is not installed")]

@@ -3,8 +3,8 @@ import datetime
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 from programs import left, until
 from roundcube import LIMIT, Person, Webmail, open_browser
 

@@ -10,11 +10,11 @@ import urllib.request
 
 import pytest
 
-import imapc
-from mails import simple_mail
-from ports import free_ports
-from server import Server
-from waiting import wait_until
+from lib import imapc
+from lib.mails import simple_mail
+from lib.ports import free_ports
+from lib.server import Server
+from lib.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only,
               pytest.mark.skipif(not shutil.which("rspamd"), reason="rspamd is not installed")]

@@ -10,7 +10,7 @@ import re
 
 import pytest
 
-from mails import simple_mail
+from lib.mails import simple_mail
 from programs import need, run
 from test_libraries import HERE, JARS, perl
 

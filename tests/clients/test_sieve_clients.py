@@ -6,10 +6,10 @@ import types
 
 import pytest
 
-import imapc
-from lmtpc import Lmtp
-from mails import simple_mail
-from managesievec import Sieve, needs_worker, serve
+from lib import imapc
+from lib.lmtpc import Lmtp
+from lib.mails import simple_mail
+from lib.managesievec import Sieve, needs_worker, serve
 from programs import left, need, run
 from roundcube import Person, Webmail, open_browser
 

@@ -1,8 +1,8 @@
 """Thunderbird: what somebody shares appears and goes, how full the account is, and POP3."""
 import pytest
 
-import dovecots
-from mails import simple_mail
+from lib import dovecots
+from lib.mails import simple_mail
 from programs import left, until
 from test_moving import at, bring
 from thunderbird import LIMIT, Thunderbird

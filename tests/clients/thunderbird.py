@@ -8,7 +8,7 @@ import signal
 import socket
 import subprocess
 
-from ports import free_ports
+from lib.ports import free_ports
 from programs import need, until
 
 LIMIT = 120  # seconds for what takes one or two

@@ -1,14 +1,11 @@
 """The fixtures of the tests of real clusters."""
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import clusters  # noqa: E402
-from server import binary  # noqa: E402
-from tidemark import programs  # noqa: E402
+from lib import clusters
+from lib.server import binary
+from tidemark import programs
 
 
 def pytest_collection_modifyitems(config, items):

@@ -3,10 +3,10 @@ import contextlib
 import random
 import threading
 
-import ledger
-from bitflips import random_mail
-from imapc import Closed, Lit
-from waiting import wait_until
+from lib import ledger
+from lib.bitflips import random_mail
+from lib.imapc import Closed, Lit
+from lib.waiting import wait_until
 
 LARGE = 150_000  # bytes; such a body is stored in bulk/
 

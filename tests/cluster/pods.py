@@ -11,12 +11,12 @@ import subprocess
 
 import pytest
 
-import imapc
-from clusters import ROOT
-from server import Admin, binary
+from lib import imapc
+from lib.clusters import ROOT
+from lib.server import Admin, binary
+from lib.waiting import wait_until
 from tidemark import certificates, programs
 from tidemark.etcd import Etcd
-from waiting import wait_until
 
 CLONE_NEWNET = 0x40000000
 ETCD = "http://127.0.0.1:2379"

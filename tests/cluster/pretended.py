@@ -11,19 +11,16 @@ import signal
 import sys
 import tempfile
 
+from tidemark import machine, messages
+from tidemark.node import machine_certificates
+from tidemark.admin import Admin, NoAnswer
+from tidemark.etcd import Etcd, Member
+from tidemark.cli import parser, table
+from tidemark.node import init, invitation, join, node, restart, rotate_key, verbs
+from tidemark.node.node import Node
+from tidemark.node.services import Services
+
 FOLDER, CUT = os.environ["MACHINE"], int(os.environ["CUT"])
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.append(os.path.join(ROOT, "ops", "python"))
-
-from tidemark import machine, messages  # noqa: E402
-from tidemark.node import machine_certificates  # noqa: E402
-from tidemark.admin import Admin, NoAnswer  # noqa: E402
-from tidemark.etcd import Etcd, Member  # noqa: E402
-from tidemark.cli import parser, table  # noqa: E402
-from tidemark.node import init, invitation, join, node, restart, rotate_key, verbs  # noqa: E402
-from tidemark.node.node import Node  # noqa: E402
-from tidemark.node.services import Services  # noqa: E402
-
 HERE = "10.0.0.1"
 steps = 0
 

@@ -1,6 +1,6 @@
 """releases.py: programs of released versions."""
-import history
 import pytest
+from lib import history
 
 # By protocol: 0.8.0, 0.9.0, 0.9.1 and 0.12.0.
 RELEASES = {1: "0b78bc4", 5: "235d6ea", 6: "d3e4ba9d", 8: "97501d14", 9: "869a625d"}

@@ -2,8 +2,8 @@
 them."""
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 PART = 60 * 1024  # four of them take more than one log entry
 

@@ -10,11 +10,11 @@ import urllib.request
 
 import pytest
 
-import imapc
-from clusters import ROOT
-from imapc import Lit
-from mails import simple_mail
-from server import Server, binary
+from lib import imapc
+from lib.clusters import ROOT
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import Server, binary
 from test_identity import Copy
 
 MESSAGES = 5

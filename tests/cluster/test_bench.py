@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from server import binary
+from lib.server import binary
 from tidemark.admin import Admin
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))

@@ -5,8 +5,8 @@ import random
 
 import pytest
 
-from imapc import Lit
-from server import is_sanitized
+from lib.imapc import Lit
+from lib.server import is_sanitized
 
 ATTACHMENT_BYTES = 46 << 20  # almost 64 MiB in base64
 MEMORY_BYTES = 32 << 20      # that it may take meanwhile

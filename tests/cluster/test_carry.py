@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from imapc import Closed
+from lib.imapc import Closed
 from test_failures import fill
 
 COUNT = 1500

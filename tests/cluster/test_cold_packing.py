@@ -7,13 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script, write_to_files
-from cold_commands import health_problems, wait_packed
-from cold_stores import S3Mock, cold_section, file_store, pack_objects
-from packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
-from replicas import assert_identical
+from lib.bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script, write_to_files
+from lib.cold_commands import health_problems, wait_packed
+from lib.cold_stores import S3Mock, cold_section, file_store, pack_objects
+from lib.packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
+from lib.replicas import assert_identical
+from lib.waiting import wait_until
 from test_disks import mounted
-from waiting import wait_until
 
 ROUNDS = DAILY | {"round": "500ms"}
 

@@ -4,14 +4,14 @@ import random
 
 import pytest
 
-import imapc
-from bitflips import (LARGE, SMALL, append_all, bodies, files, flip, random_mail, scrub,
-                      write_to_files)
-from cold_stores import cold_section, file_store
-from replicas import assert_identical
-from server import Server
+from lib import imapc
+from lib.bitflips import (LARGE, SMALL, append_all, bodies, files, flip, random_mail, scrub,
+                          write_to_files)
+from lib.cold_stores import cold_section, file_store
+from lib.replicas import assert_identical
+from lib.server import Server
+from lib.waiting import wait_until
 from test_backup_of_one import ops
-from waiting import wait_until
 
 
 def damage_preview(cluster, node, mail):

@@ -3,13 +3,13 @@ import random
 
 import pytest
 
-from bitflips import append_all, bodies, random_mail
-from cold_commands import cold, live_bytes, node_reports, wait_packed
-from cold_stores import cold_section
-from jmapc import CORE, MAIL, Jmap
-from radosgw import Radosgw
+from lib.bitflips import append_all, bodies, random_mail
+from lib.cold_commands import cold, live_bytes, node_reports, wait_packed
+from lib.cold_stores import cold_section
+from lib.jmapc import CORE, MAIL, Jmap
+from lib.radosgw import Radosgw
+from lib.waiting import wait_until
 from test_jmap_takeover import Node
-from waiting import wait_until
 
 
 def test_each_node_reports_on_the_partitions_that_it_leads(cluster):

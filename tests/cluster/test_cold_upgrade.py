@@ -3,13 +3,13 @@ import random
 
 import pytest
 
-from bitflips import SMALL, append_all, bodies, random_mail
-from cold_commands import node_reports, wait_packed
-from cold_stores import S3Mock, cold_section, identities
-from packing import reasons, total
-from replicas import assert_identical
+from lib.bitflips import SMALL, append_all, bodies, random_mail
+from lib.cold_commands import node_reports, wait_packed
+from lib.cold_stores import S3Mock, cold_section, identities
+from lib.packing import reasons, total
+from lib.replicas import assert_identical
+from lib.waiting import wait_until
 from test_cold_packing import ROUNDS, set_section
-from waiting import wait_until
 
 
 @pytest.mark.ci

@@ -9,18 +9,17 @@ import time
 
 import pytest
 
-import consoles
-import imapc
-from authenticator import Authenticator
-from browser import Browser
-from clusters import ROOT, Account
-from consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
-                      open_as_operator, page_of, sign_in)
-from guard_site import HAS_SIEVE, Site
-from domain_keys import certificate, selectors
-from managesievec import Sieve
+from lib import consoles, imapc
+from lib.authenticator import Authenticator
+from lib.browser import Browser
+from lib.clusters import ROOT, Account
+from lib.consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
+                          open_as_operator, page_of, sign_in)
+from lib.domain_keys import certificate, selectors
+from lib.guard_site import HAS_SIEVE, Site
+from lib.managesievec import Sieve
+from lib.waiting import wait_until
 from tidemark.panels import PANELS
-from waiting import wait_until
 
 MARKUP = "<img src=x onerror=alert(1)>"
 JARGON = r"(?i)expunge|\b(MTA|LMTP|UID|node|partition|relay|envelope|sieve)\b|queue ID"

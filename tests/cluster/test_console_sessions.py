@@ -7,11 +7,11 @@ import time
 
 import pytest
 
-from authenticator import enroll
-from clusters import ROOT
-from cold_commands import health_problems
-from consolec import Console
-from waiting import wait_until
+from lib.authenticator import enroll
+from lib.clusters import ROOT
+from lib.cold_commands import health_problems
+from lib.consolec import Console
+from lib.waiting import wait_until
 
 
 def test_a_session_works_on_every_node_and_shows_a_failure(cluster):

@@ -6,12 +6,12 @@ import time
 
 import pytest
 
-import nets
-from clusters import Cluster
-from mails import simple_mail
+from lib import nets
+from lib.clusters import Cluster
+from lib.mails import simple_mail
+from lib.waiting import wait_until
 from test_damage import STOPPED, fill_state, spoil_state, start_as_leader
 from test_failures import STALL_LIMIT, Tally, append, subjects
-from waiting import wait_until
 
 PAUSE_LIMIT = 5.0  # seconds, where nothing should be noticed; on a busy machine
 READY_LIMIT = 15.0  # without waiting for anybody to hand over to it

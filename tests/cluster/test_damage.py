@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from clusters import OPS_LIMIT, OpsError
-from logfiles import newest, used
-from mails import simple_mail
-from server import with_hooks
+from lib.clusters import OPS_LIMIT, OpsError
+from lib.logfiles import newest, used
+from lib.mails import simple_mail
+from lib.server import with_hooks
 from test_failures import append, subjects
 
 NOT_HELD = "log is missing acknowledged entries"

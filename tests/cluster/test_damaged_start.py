@@ -5,12 +5,12 @@ import shutil
 
 import pytest
 
-from bitflips import LARGE, SMALL, bodies, files, run_script
-from damaged_store import contents, flip_record_length, manifest
-from erasure import run_erase
-from lost_bodies import scrub_now
+from lib.bitflips import LARGE, SMALL, bodies, files, run_script
+from lib.damaged_store import contents, flip_record_length, manifest
+from lib.erasure import run_erase
+from lib.lost_bodies import scrub_now
+from lib.waiting import wait_until
 from test_scrub import stored
-from waiting import wait_until
 
 
 def no_current(data):

@@ -7,9 +7,9 @@ import time
 
 import pytest
 
-from clusters import OpsError
-from imapc import Closed, Lit
-from mails import simple_mail
+from lib.clusters import OpsError
+from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
 from test_failures import STALL_LIMIT, Tally, append, subjects, timed
 
 LEFT = 1 << 20

@@ -4,9 +4,9 @@ import concurrent.futures
 import pytest
 
 import releases
-import replicas
-from server import binary
-from waiting import wait_until
+from lib import replicas
+from lib.server import binary
+from lib.waiting import wait_until
 
 NAME = "failover.test"
 PAGE = "/domains/" + NAME

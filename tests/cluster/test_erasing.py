@@ -3,10 +3,10 @@ import os
 
 import pytest
 
-from bitflips import assert_consistent, files, flip
-from erasure import Clock, append, bodies, fill_account, find, is_erased, message, run_erase
-from server import binary
-from waiting import wait_until
+from lib.bitflips import assert_consistent, files, flip
+from lib.erasure import Clock, append, bodies, fill_account, find, is_erased, message, run_erase
+from lib.server import binary
+from lib.waiting import wait_until
 
 
 def found_on(cluster, nodes, markers):

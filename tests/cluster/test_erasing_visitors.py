@@ -2,8 +2,8 @@
 import pytest
 
 import releases
-from erasure import append, find, marker, message, run_erase
-from server import binary
+from lib.erasure import append, find, marker, message, run_erase
+from lib.server import binary
 
 
 @pytest.mark.slow

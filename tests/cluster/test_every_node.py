@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
-from scram import Scram
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.scram import Scram
 
 SOON = 7.0  # seconds; the renewal of a watch would report the change after ten
 LEADERS_LIMIT = 120.0  # ... until leaderships are back where they were

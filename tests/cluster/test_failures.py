@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from imapc import Closed, Lit
-from mails import simple_mail
+from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
 
 STALL_LIMIT = 20.0  # seconds that a session may wait: less than an op's timeout, on a busy machine
 

@@ -1,6 +1,6 @@
 """What a forwarded STORE sends between nodes (rule W10)."""
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 ROUNDS = 4
 KEYWORD = "k" * 60

@@ -4,9 +4,9 @@ import threading
 
 import pytest
 
-from mails import simple_mail
-from server import binary
-from smtp_relay import Relay
+from lib.mails import simple_mail
+from lib.server import binary
+from lib.smtp_relay import Relay
 
 pytestmark = [pytest.mark.thorough,
               pytest.mark.skipif(not os.path.exists(os.path.join(os.path.dirname(binary()),

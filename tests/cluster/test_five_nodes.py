@@ -1,12 +1,12 @@
 """Clusters of five nodes, in which no node holds every partition."""
 import pytest
 
-from bitflips import run_script, scrub
-from erasure import append, bodies, fill_account, find, message, run_erase
-from imapc import Client
+from lib.bitflips import run_script, scrub
+from lib.erasure import append, bodies, fill_account, find, message, run_erase
+from lib.imapc import Client
+from lib.replicas import assert_identical
+from lib.server import Server
 from loads import Load
-from replicas import assert_identical
-from server import Server
 
 
 def holders(cluster):

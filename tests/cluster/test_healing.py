@@ -4,10 +4,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bitflips import LARGE, flip_in_mail
+from lib.bitflips import LARGE, flip_in_mail
+from lib.waiting import wait_until
 from test_backup_of_one import ops
 from test_scrub import assert_repaired, reports, stored
-from waiting import wait_until
 
 
 def heals(cluster, node):

@@ -6,15 +6,15 @@ import subprocess
 import pytest
 
 import releases
-from clusters import ROOT
-from mails import simple_mail
-from server import binary
+from lib.clusters import ROOT
+from lib.mails import simple_mail
+from lib.server import binary
+from lib.waiting import wait_until
 from test_cuts import cut_cluster
 from test_disks import mounted
 from test_failures import append
 from test_status import partition, says, show  # noqa: F401 (a fixture)
 from tidemark import cluster_state, node_reports, troubles
-from waiting import wait_until
 
 LIMIT = 90.0  # seconds
 LANES = ("control", "bulk", "heartbeat")

@@ -2,9 +2,9 @@
 import pytest
 
 import releases
-from imapc import Lit
-from mails import simple_mail
-from server import binary
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import binary
 
 
 def events(cluster, node, account):

@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from ports import free_ports
+from lib.ports import free_ports
 from test_failures import STALL_LIMIT, Tally, subjects
 
 REFUSED = 78  # the exit code that systemd does not answer with another start

@@ -3,9 +3,9 @@ import concurrent.futures
 
 import pytest
 
-import clusters
-from imapc import Lit
-from mails import simple_mail
+from lib import clusters
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 
 @pytest.mark.slow

@@ -3,8 +3,8 @@ import base64
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 OLD = 1234567  # the UIDVALIDITY there
 MESSAGES = 40

@@ -3,7 +3,7 @@ import os
 
 import pytest
 
-from cold_stores import cold_section, file_store
+from lib.cold_stores import cold_section, file_store
 from test_cold_backup import add_mail, wait_packed
 from test_sorting import wait_for_index
 

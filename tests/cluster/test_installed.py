@@ -8,10 +8,10 @@ import subprocess
 
 import pytest
 
-from clusters import ROOT
-from ports import free_ports
-from server import binary
-from variants import slow
+from lib.clusters import ROOT
+from lib.ports import free_ports
+from lib.server import binary
+from lib.variants import slow
 
 BUILD = os.path.dirname(binary())
 HOOKS = ("TIDEMARKD", "TIDEMARK_CALLED")

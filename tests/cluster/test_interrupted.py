@@ -11,9 +11,9 @@ import sys
 
 import pytest
 
-from clusters import ROOT
-from ports import free_ports
-from variants import slow
+from lib.clusters import ROOT
+from lib.ports import free_ports
+from lib.variants import slow
 
 PRETENDED = os.path.join(ROOT, "tests", "cluster", "pretended.py")
 
@@ -56,7 +56,7 @@ class Machine:
         """`ops/node COMMAND`, with what else is different here; True: it was cut off."""
         (self.folder / "steps").write_text("")
         env = dict(os.environ, MACHINE=str(self.folder), CUT=str(cut), ME="ops/node",
-                   CHANGED=changed)
+                   CHANGED=changed, PYTHONPATH=os.path.join(ROOT, "ops", "python"))
         env.pop("TIDEMARK_CALLED", None)
         r = subprocess.run([sys.executable, PRETENDED, *command.split()], env=env, text=True,
                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,

@@ -4,7 +4,7 @@ import threading
 import pytest
 
 import releases
-from server import binary
+from lib.server import binary
 from test_jmap_mail import Mail, wire
 from test_jmap_mailbox_set import make, paths, succeed
 from test_jmap_races import MAILS, all_keywords, race, updater

@@ -6,10 +6,10 @@ from email import message_from_bytes
 
 import pytest
 
-from jmap_sender import Sender
-from smtp_relay import Relay
+from lib.jmap_sender import Sender
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 from test_jmap_takeover import Node
-from waiting import wait_until
 
 pytestmark = pytest.mark.slow
 

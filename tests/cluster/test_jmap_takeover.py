@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from imapc import Lit
-from jmapc import CORE, MAIL, Jmap
+from lib.imapc import Lit
+from lib.jmapc import CORE, MAIL, Jmap
 from test_jmap_changes import state_of
 from test_jmap_mail import Mail, append, letter
 from test_jmap_shared import Shared

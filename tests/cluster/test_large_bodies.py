@@ -4,8 +4,8 @@ import threading
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 MIB = 1024 * 1024
 

@@ -9,13 +9,13 @@ import uuid
 
 import pytest
 
-from imapc import Lit
+from lib.imapc import Lit
+from lib.server import with_hooks
+from lib.waiting import wait_until
 from pods import ETCD, TOKEN, Pods, private_network
-from server import with_hooks
 from tidemark import programs
 from tidemark.cluster.etcds import Etcds
 from tidemark.etcd import Etcd
-from waiting import wait_until
 
 REFUSED = 78
 ALONE = {"cluster_initial_peers": "mail-0.mail"}

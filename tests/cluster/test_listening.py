@@ -1,7 +1,7 @@
 """NOTIFY (RFC 5465) on a node that leads nothing of what it tells, while the leader dies."""
 import random
 
-from imapc import quote
+from lib.imapc import quote
 from test_notify import ALL_OF_OTHERS, BOTH, Known, append, do_something, hear, settle, statuses
 
 

@@ -6,13 +6,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bitflips import (KINDS, LARGE, SMALL, append_all, files, flip_in_mail, random_mail,
-                      write_to_files)
-from erasure import find, marker, message, run_erase
-from lost_bodies import (LIMIT_SECONDS, SMALL_FILES, assert_served, erase, named, reports,
-                         scrub_now)
-from server import with_hooks
-from waiting import wait_until
+from lib.bitflips import (KINDS, LARGE, SMALL, append_all, files, flip_in_mail, random_mail,
+                          write_to_files)
+from lib.erasure import find, marker, message, run_erase
+from lib.lost_bodies import (LIMIT_SECONDS, SMALL_FILES, assert_served, erase, named, reports,
+                             scrub_now)
+from lib.server import with_hooks
+from lib.waiting import wait_until
 
 
 @pytest.fixture

@@ -3,14 +3,14 @@ import random
 
 import pytest
 
-from bitflips import SMALL, append_all, random_mail
-from cold_commands import health_problems, wait_packed
-from cold_stores import S3Mock, cold_section, flipped
-from lost_bodies import assert_served
-from packing import DAILY, packs, total
-from replicas import assert_identical
+from lib.bitflips import SMALL, append_all, random_mail
+from lib.cold_commands import health_problems, wait_packed
+from lib.cold_stores import S3Mock, cold_section, flipped
+from lib.lost_bodies import assert_served
+from lib.packing import DAILY, packs, total
+from lib.replicas import assert_identical
+from lib.waiting import wait_until
 from test_cold_packing import set_section
-from waiting import wait_until
 
 
 @pytest.mark.ci

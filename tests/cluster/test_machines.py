@@ -10,12 +10,11 @@ import time
 
 import pytest
 
-import imapc
-import machines
-from clusters import ROOT
-from imapc import Lit
-from mails import simple_mail
-from server import binary
+from lib import imapc, machines
+from lib.clusters import ROOT
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import binary
 from test_failures import STALL_LIMIT, Tally, subjects
 
 PATH = ROOT + "/ops:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

@@ -8,15 +8,15 @@ import types
 
 import pytest
 
-import clusters
-from domain_keys import presented, selectors, signing_selector, upload
-from jmap_sender import Sender
-from mail_stack import NameServer, Stack, make_key_directory
-from managesievec import Sieve
-from mtac import SERVICES, add_alias, add_domain, mta_section, tidemark
-from mtas import STRANGER, contents
-from ports import free_ports
-from waiting import wait_until
+from lib import clusters
+from lib.domain_keys import presented, selectors, signing_selector, upload
+from lib.jmap_sender import Sender
+from lib.mail_stack import NameServer, Stack, make_key_directory
+from lib.managesievec import Sieve
+from lib.mtac import SERVICES, add_alias, add_domain, mta_section, tidemark
+from lib.mtas import STRANGER, contents
+from lib.ports import free_ports
+from lib.waiting import wait_until
 
 ANN, BOB, SRS = "ann@a.example", "bob@b.example", "srs.hoster.example"
 FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"

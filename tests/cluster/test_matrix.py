@@ -2,17 +2,11 @@
 runs some, `--seed N` repeats the moments."""
 import json
 import os
-import sys
 
 import pytest
 
-import ledger
-import matrix
-import replicas
-from clusters import ROOT, Account
-
-sys.path.append(os.path.join(ROOT, "tests", "chaos"))
-import clients  # noqa: E402
+from lib import clients, ledger, matrix, replicas
+from lib.clusters import Account
 
 # CI runs these cells; the others are for ops/test long.
 IN_CI = (("join-log", "one-way-cut"), ("swap-out", "etcd-gone"))

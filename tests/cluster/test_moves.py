@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from clusters import held, spread
+from lib.clusters import held, spread
 from test_failures import STALL_LIMIT, Tally, fill, subjects
 
 PARTITIONS = 16

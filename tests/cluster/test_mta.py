@@ -11,15 +11,14 @@ import tempfile
 
 import pytest
 
-import clusters
-import submissions
-from imapc import insecure_tls
-from mails import simple_mail
-from mtac import (SERVICES, Lookup, Policy, Sasl, add_alias, add_domain, edit_config, fill,
-                  mta_section)
-from mtas import USER, Exim, Postfix
-from ports import free_ports
-from waiting import wait_until
+from lib import clusters, submissions
+from lib.imapc import insecure_tls
+from lib.mails import simple_mail
+from lib.mtac import (SERVICES, Lookup, Policy, Sasl, add_alias, add_domain, edit_config, fill,
+                      mta_section)
+from lib.mtas import USER, Exim, Postfix
+from lib.ports import free_ports
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.ci
 

@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from clusters import ROOT, Cluster, OpsError
-from imapc import Lit
-from mails import simple_mail
-from returning_client import ReturningClient
+from lib.clusters import ROOT, Cluster, OpsError
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.returning_client import ReturningClient
 from test_failures import Tally, subjects
 
 HAND_OVER_LIMIT = 15.0  # seconds; on a busy machine. The target of an idle one is 0.1

@@ -3,8 +3,8 @@ import time
 
 import pytest
 
-from imapc import Closed, Lit
-from mails import simple_mail
+from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
 from test_failures import STALL_LIMIT, Tally, append, subjects
 
 ALONE_LIMIT = 90.0    # after 30 s alone a partition is read-only

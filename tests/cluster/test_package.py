@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 
-import machines
-from clusters import ROOT
-from server import with_hooks
+from lib import machines
+from lib.clusters import ROOT
+from lib.server import with_hooks
 from test_failures import STALL_LIMIT, Tally, subjects
 from test_machines import Site, program
 

@@ -4,13 +4,13 @@ import random
 
 import pytest
 
-import disks
-from bitflips import LARGE, SMALL, append_all, flip_in_mail, random_mail, scrub
-from erasure import bodies, fill_account, find, places, run_erase
+from lib import disks
+from lib.bitflips import LARGE, SMALL, append_all, flip_in_mail, random_mail, scrub
+from lib.erasure import bodies, fill_account, find, places, run_erase
+from lib.replicas import assert_identical
+from lib.server import with_hooks
+from lib.waiting import wait_until
 from loads import Load
-from replicas import assert_identical
-from server import with_hooks
-from waiting import wait_until
 
 pytestmark = pytest.mark.slow
 

@@ -5,12 +5,12 @@ import re
 
 import pytest
 
-from bitflips import run_script
-from cold_commands import health_problems
-from imapc import Lit
-from push_service import Device, PushService, push_section
+from lib.bitflips import run_script
+from lib.cold_commands import health_problems
+from lib.imapc import Lit
+from lib.push_service import Device, PushService, push_section
+from lib.waiting import wait_until
 from test_jmap_takeover import Node
-from waiting import wait_until
 
 
 @pytest.fixture

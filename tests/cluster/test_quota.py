@@ -5,9 +5,9 @@ import threading
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
-from waiting import wait_until
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.waiting import wait_until
 
 MAIL = simple_mail()
 

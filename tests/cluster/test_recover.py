@@ -9,11 +9,11 @@ import unittest.mock
 
 import pytest
 
-import imapc
-from clusters import OpsError
-from imapc import Lit
-from mails import simple_mail
-from server import Server
+from lib import imapc
+from lib.clusters import OpsError
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import Server
 from tidemark import recovery
 from tidemark.cluster_state import Cluster
 from tidemark.messages import Trouble

@@ -1,7 +1,7 @@
 """Replicas that have applied the same log entries store the same rows."""
-import replicas
-from imapc import Lit
-from mails import simple_mail
+from lib import replicas
+from lib.imapc import Lit
+from lib.mails import simple_mail
 
 
 def test_a_replica_that_was_killed_has_the_same_digests(make_cluster):

@@ -7,12 +7,11 @@ import subprocess
 
 import pytest
 
-import imapc
-import moves
-from clusters import ROOT, Account, Cluster
-from imapc import Lit
-from mails import simple_mail
-from server import Server, binary
+from lib import imapc, moves
+from lib.clusters import ROOT, Account, Cluster
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import Server, binary
 
 NODES, COPIES, PARTITIONS = 5, 3, 16
 PEOPLE = 6

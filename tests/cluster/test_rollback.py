@@ -10,11 +10,11 @@ import time
 import pytest
 
 import releases
-from clusters import ROOT
-from erasure import run_erase
-from imapc import Lit
-from mails import simple_mail
-from server import Server, binary
+from lib.clusters import ROOT
+from lib.erasure import run_erase
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import Server, binary
 from test_recover import without
 
 PARTITIONS = 3

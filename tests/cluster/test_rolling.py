@@ -4,10 +4,10 @@ import time
 
 import pytest
 
-from clusters import has_live_threads
-from server import with_hooks
-from visitors import Visitor, longest
-from waiting import wait_until
+from lib.clusters import has_live_threads
+from lib.server import with_hooks
+from lib.visitors import Visitor, longest
+from lib.waiting import wait_until
 
 NEEDLESS_WAIT = 3.0  # seconds; a node that expects no other has left by then
 PAUSE_LIMIT = 5.0  # for a busy machine; tests/measure/cluster has the timing

@@ -7,11 +7,11 @@ import threading
 
 import pytest
 
-from bitflips import (KINDS, LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
-                      flip_anywhere, flip_in_mail, random_mail, scrub, write_to_files)
-from imapc import Lit
-from server import with_hooks
-from waiting import wait_until
+from lib.bitflips import (KINDS, LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
+                          flip_anywhere, flip_in_mail, random_mail, scrub, write_to_files)
+from lib.imapc import Lit
+from lib.server import with_hooks
+from lib.waiting import wait_until
 
 
 def versions(cluster):

@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 from test_recover import without
 from test_rollback import copy_disk, kill, put_back
 from test_sorting import wait_for_index

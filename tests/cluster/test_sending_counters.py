@@ -6,13 +6,12 @@ import signal
 
 import pytest
 
-import clusters
-import consoles
-from browser import Browser
-from mtac import Policy, add_domain, edit_config
-from ports import free_ports
-from submissions import counts, submit
-from waiting import wait_until
+from lib import clusters, consoles
+from lib.browser import Browser
+from lib.mtac import Policy, add_domain, edit_config
+from lib.ports import free_ports
+from lib.submissions import counts, submit
+from lib.waiting import wait_until
 
 OPTIONS = """mta: {policy: "127.0.0.1:%d"}
 sending: {limit-smtp: true, counter-timeout: 60s, mails-per-day: 20, domain-mails-per-day: 50}

@@ -7,9 +7,9 @@ import time
 
 import pytest
 
-from clusters import ROOT
-from imapc import Closed, Lit
-from mails import simple_mail
+from lib.clusters import ROOT
+from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
 
 LIMIT = 60.0  # seconds; a takeover on a busy machine
 

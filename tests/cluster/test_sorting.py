@@ -3,8 +3,8 @@
 import threading
 import time
 
-from imapc import Lit
-from mails import simple_mail
+from lib.imapc import Lit
+from lib.mails import simple_mail
 from test_context import Result
 from test_multisearch import found
 

@@ -5,13 +5,13 @@ import time
 
 import pytest
 
-from bitflips import append_all, bodies, random_mail
-from browser import Browser
-from clusters import Account
-from consoles import open_as_operator
-from standbys import LISTEN, PASSWORD, Link, Site, Traffic, add_users, inboxes, standby_port
+from lib.bitflips import append_all, bodies, random_mail
+from lib.browser import Browser
+from lib.clusters import Account
+from lib.consoles import open_as_operator
+from lib.standbys import LISTEN, PASSWORD, Link, Site, Traffic, add_users, inboxes, standby_port
+from lib.waiting import wait_until
 from test_machines import make_site  # noqa: F401
-from waiting import wait_until
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from clusters import ROOT
+from lib.clusters import ROOT
 from tidemark import cluster_state, cluster_wait, node_reports
 
 MODULES = os.path.join(ROOT, "ops", "python")

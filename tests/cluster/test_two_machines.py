@@ -6,11 +6,11 @@ import subprocess
 
 import pytest
 
-from clusters import ROOT
-from imapc import Lit
-from mails import simple_mail
+from lib.clusters import ROOT
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.waiting import wait_until
 from test_machines import make_site, token_said, wait_for_metric  # noqa: F401
-from waiting import wait_until
 
 LIMIT = 180.0
 PASSWORD = "plum-tree-42x"

@@ -7,10 +7,10 @@ import random
 
 import pytest
 
-from imapc import Lit
-from mails import simple_mail
-from popc import Pop
-from ports import free_ports
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.popc import Pop
+from lib.ports import free_ports
 from test_notify import BOTH, hear, statuses
 
 ATTACHMENT_BYTES = 3 << 20  # more than the sockets and windows on its way hold

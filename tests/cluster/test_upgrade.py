@@ -5,11 +5,11 @@ from types import SimpleNamespace
 import pytest
 
 import releases
-import replicas
-from clusters import OpsError
-from imapc import Lit
-from mails import simple_mail
-from server import binary
+from lib import replicas
+from lib.clusters import OpsError
+from lib.imapc import Lit
+from lib.mails import simple_mail
+from lib.server import binary
 from test_failures import STALL_LIMIT, Tally, subjects
 from test_recover import empty_etcd
 from test_sharing import box_of

@@ -3,10 +3,10 @@ import random
 
 import pytest
 
+from lib.waiting import wait_until
 from test_jmap_mail import Mail
 from test_jmap_takeover import Node
 from test_jmap_uploads import exists
-from waiting import wait_until
 
 pytestmark = pytest.mark.slow
 

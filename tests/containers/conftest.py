@@ -2,16 +2,13 @@
 import os
 import shutil
 import subprocess
-import sys
 
 import pytest
 
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path += [os.path.join(TESTS, folder) for folder in ("cluster", "debian")]
 pytest.register_assert_rewrite("projects")
 
-import machines  # noqa: E402
 from engine import HOME, Engine  # noqa: E402
+from lib import machines  # noqa: E402
 from projects import Internet  # noqa: E402
 
 

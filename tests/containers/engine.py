@@ -7,8 +7,8 @@ import platform
 import resource
 import subprocess
 
-import trees
-from server import ROOT
+from lib import trees
+from lib.server import ROOT
 
 HOME = pathlib.Path(ROOT, "build/containers")
 BASE = "localhost/tidemark-base"

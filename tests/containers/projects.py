@@ -13,11 +13,11 @@ import uuid
 import yaml
 
 from engine import HOST
-from imapc import insecure_tls
-from mail_stack import NameServer
-from server import ROOT
-from smtp_relay import Relay
-from waiting import wait_until
+from lib.imapc import insecure_tls
+from lib.mail_stack import NameServer
+from lib.server import ROOT
+from lib.smtp_relay import Relay
+from lib.waiting import wait_until
 
 DOMAIN, ANN, PASSWORD = "example.org", "ann@example.org", "plum-tree-42x"
 STRANGER = "joe@remote.example"

@@ -8,8 +8,8 @@ import subprocess
 
 import pytest
 
+from lib.server import ROOT
 from projects import eventually, from_manual
-from server import ROOT
 from tidemark import certificates, programs
 
 CHART = ROOT + "/ops/containers/chart"

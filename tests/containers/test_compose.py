@@ -7,13 +7,13 @@ import subprocess
 
 import pytest
 
-from browser import Browser
-from consolec import Console
-from consoles import sign_in
 from engine import HOST
+from lib.browser import Browser
+from lib.consolec import Console
+from lib.consoles import sign_in
+from lib.server import ROOT, binary
 from projects import (ANN, DOMAIN, PASSWORD, STRANGER, Project, address_of, eventually, from_manual,
                       message, smtp)
-from server import ROOT, binary
 from tidemark import certificates
 
 # No earlier release has an image, but a debug build can speak the previous protocol.

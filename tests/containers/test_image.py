@@ -2,9 +2,9 @@
 import pytest
 import yaml
 
-from consolec import Console
+from lib.consolec import Console
+from lib.server import ROOT
 from projects import ANN, PASSWORD, eventually, from_manual
-from server import ROOT
 from tidemark.configuration import Configuration
 
 

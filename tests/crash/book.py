@@ -10,9 +10,8 @@ import random
 import re
 import threading
 
-import imapc
-import lmtpc
-from imapc import Lit
+from lib import imapc, lmtpc
+from lib.imapc import Lit
 
 USER, PASSWORD = "joe", "pw"
 FRIEND = "ann"                 # in another partition; gets the same deliveries

@@ -13,7 +13,7 @@ import time
 import pytest
 
 import book
-from server import Server, binary, with_hooks  # noqa: F401 (the tests take it from here)
+from lib.server import Server, binary, with_hooks  # noqa: F401 (the tests take it from here)
 
 EXTRA = "partitions: 4\n"
 

@@ -7,8 +7,8 @@ import pytest
 
 import book
 from conftest import consistent, with_hooks
-from imapc import Client, Closed, Lit
-from variants import ci
+from lib.imapc import Client, Closed, Lit
+from lib.variants import ci
 
 LIMIT = 60.0
 COUNT = 5

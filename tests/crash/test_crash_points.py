@@ -10,7 +10,7 @@ import pytest
 
 import book as books
 from conftest import consistent, with_hooks
-from server import ROOT
+from lib.server import ROOT
 
 VISIT_LIMIT = 180.0
 # Not in every batch: a cut comes once a second, a forced flush at the end, recovery at the start.

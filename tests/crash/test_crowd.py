@@ -7,8 +7,8 @@ import time
 import pytest
 
 import book
-from imapc import Lit
-from waiting import wait_until
+from lib.imapc import Lit
+from lib.waiting import wait_until
 
 CROWD = 10000
 SPARE = 500       # descriptors for everything else

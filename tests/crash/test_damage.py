@@ -6,13 +6,12 @@ import signal
 
 import pytest
 
-import bitflips
 import book as books
-import imapc
 from conftest import consistent, errors, says_error, with_hooks
-from logfiles import newest, used
-from variants import ci
-from waiting import wait_until
+from lib import bitflips, imapc
+from lib.logfiles import newest, used
+from lib.variants import ci
+from lib.waiting import wait_until
 
 NOT_HELD = "log is missing acknowledged entries"
 NOT_KNOWN = "cannot verify the log"

@@ -11,18 +11,14 @@ from types import SimpleNamespace
 import pytest
 
 import book as books
-import dovecots
-import erasure
-import imapc
-import lmtpc
-import moves
 from conftest import EXTRA, consistent
-from imapc import Lit
-from ports import free_ports
+from lib import dovecots, erasure, imapc, lmtpc, moves
+from lib.imapc import Lit
+from lib.ports import free_ports
+from lib.waiting import wait_until
 from test_jmap_mail import Mail, append, letter
 from test_jmap_shared import Shared
 from test_trace import deliver, trace
-from waiting import wait_until
 
 SIZE = 300 * 1024 * 1024
 LEFT = 1024 * 1024

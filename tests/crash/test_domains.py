@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from conftest import consistent, with_hooks
-from waiting import wait_until
+from lib.waiting import wait_until
 
 PAGE = "/domains/example.org"
 SWEEP = ["--collect-after", "1"]

@@ -9,9 +9,9 @@ import pytest
 
 import book as books
 from conftest import consistent, says_error, with_hooks
-from imapc import Lit
-from server import ROOT
-from waiting import wait_until
+from lib.imapc import Lit
+from lib.server import ROOT
+from lib.waiting import wait_until
 
 LOAD_LIMIT = 180.0  # seconds, until a busy machine has come to the point
 UNTIL_DEAD = 10 ** 9

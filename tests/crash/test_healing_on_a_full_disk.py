@@ -4,10 +4,10 @@ import random
 
 import pytest
 
-from bitflips import LARGE, append_all, bodies, files, random_mail
+from lib.bitflips import LARGE, append_all, bodies, files, random_mail
+from lib.waiting import wait_until
 from test_backup import Place
 from test_disk_full import RESUME_LIMIT, fill_until_full, is_full, small_disk
-from waiting import wait_until
 
 __all__ = ["small_disk"]
 

@@ -5,7 +5,7 @@ import os
 import random
 import uuid
 
-from imapc import Client
+from lib.imapc import Client
 from test_model import Run, Session
 
 

@@ -6,13 +6,13 @@ import signal
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, bodies, random_mail
-from cold_commands import wait_packed
-from cold_stores import file_store
 from conftest import consistent, with_hooks
-from packing import Node
-from variants import slow
-from waiting import wait_until
+from lib.bitflips import LARGE, SMALL, append_all, bodies, random_mail
+from lib.cold_commands import wait_packed
+from lib.cold_stores import file_store
+from lib.packing import Node
+from lib.variants import slow
+from lib.waiting import wait_until
 
 
 @pytest.mark.parametrize("point", [

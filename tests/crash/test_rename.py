@@ -6,8 +6,8 @@ import signal
 import pytest
 
 from conftest import consistent, with_hooks
-from imapc import Client
-from waiting import wait_until
+from lib.imapc import Client
+from lib.waiting import wait_until
 
 OLD, NEW = "joe@old.example", "jim@new.example"
 RENAME = "POST", "/accounts/%s/rename" % OLD, {"name": NEW}

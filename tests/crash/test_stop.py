@@ -10,11 +10,10 @@ import time
 import pytest
 
 import book as books
-import imapc
-import lmtpc
 from conftest import consistent, long_run, with_hooks
-from imapc import Lit
-from waiting import wait_until
+from lib import imapc, lmtpc
+from lib.imapc import Lit
+from lib.waiting import wait_until
 
 STOP_LIMIT = 60.0  # seconds, on a busy machine under ASan, where the last flush takes its time
 BIG = 2 * 1024 * 1024  # more than sockets and buffers take of a slow reader

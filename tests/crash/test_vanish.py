@@ -5,7 +5,7 @@ import pytest
 
 import book
 from conftest import bodies, consistent
-from waiting import wait_until
+from lib.waiting import wait_until
 
 MB = 1024 * 1024
 

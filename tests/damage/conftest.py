@@ -1,15 +1,10 @@
 """The populated data directories. Each process builds them once, and each test damages a copy."""
 import os
-import sys
 
 import pytest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE]
-sys.path.append(os.path.join(os.path.dirname(HERE), "cluster"))
-
-from damage_sites import OneNode, ThreeNodes  # noqa: E402
-from server import binary, with_hooks  # noqa: E402
+from damage_sites import OneNode, ThreeNodes
+from lib.server import binary, with_hooks
 
 
 def populated(kind):

@@ -15,14 +15,14 @@ import traceback
 
 import pytest
 
-import erasure
 import sample_mail
 from damage_sites import ERASED, TOOL_LIMIT, address, run_tool, start_or_refuse
 from damages import changes, contents, fingerprint, replace
 from file_kinds import Cost
+from lib import erasure
+from lib.server import Server
+from lib.waiting import wait_until
 from sample_mail import LARGE, SMALL, unreadable
-from server import Server
-from waiting import wait_until
 
 BLOCKED_SECONDS = 8  # An erasure that waits for a repair is watched for this long.
 RECORD_END_BYTES = 500

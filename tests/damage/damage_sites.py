@@ -13,18 +13,18 @@ import subprocess
 import tempfile
 from unittest import mock
 
-import erasure
 import sample_mail
-from clusters import Cluster, end_processes, pids
-from cold_stores import cold_section, file_store
 from damages import delete, files_below, replace
+from lib import erasure
+from lib.clusters import Cluster, end_processes, pids
+from lib.cold_stores import cold_section, file_store
+from lib.server import ROOT, START_LIMIT, Server, binary
+from lib.waiting import wait_until
 from sample_mail import LARGE, PASSWORD, SMALL, TINY
-from server import ROOT, START_LIMIT, Server, binary
 from tidemark.cluster.changes import join
 from tidemark.cluster.cluster import Cluster as ManagedCluster
 from tidemark.cluster.place import Place, made_of
 from tidemark.offsite.copying import report_time
-from waiting import wait_until
 
 TOOL_LIMIT = 90.0  # seconds
 ERASED = "leaver"   # the account that each run erases

@@ -6,7 +6,7 @@ import os
 import shutil
 import struct
 
-from bitflips import flip
+from lib.bitflips import flip
 
 HEAD_BYTES = 4096  # `reserve` is large and holds no data, so only this much of it is read.
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Callable, Optional
 
 import damages
-from logfiles import newest as newest_log
+from lib.logfiles import newest as newest_log
 
 
 class Cost(enum.Enum):

@@ -3,8 +3,8 @@ import contextlib
 import random
 from dataclasses import dataclass, field
 
-import imapc
-from bitflips import random_mail
+from lib import imapc
+from lib.bitflips import random_mail
 
 PASSWORD = "secret"
 TINY, SMALL, LARGE = 400, 6000, 70_000  # The body is in a table, in a blob file, in bulk/.

@@ -8,7 +8,7 @@ import pytest
 
 from damage_sites import run_tool
 from file_kinds import ROWS, has_row
-from server import ROOT
+from lib.server import ROOT
 
 
 def documented_names():

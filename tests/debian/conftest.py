@@ -1,13 +1,8 @@
 import os
-import sys
 
 import pytest
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
-                             "cluster"))
-
-import machines  # noqa: E402
-import trees  # noqa: E402
+from lib import machines, trees
 
 
 @pytest.fixture(autouse=True)

@@ -7,11 +7,9 @@ import smtplib
 
 import pytest
 
-import imapc
-import machines
-import trees
-from server import ROOT
-from waiting import wait_until
+from lib import imapc, machines, trees
+from lib.server import ROOT
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 SIEVE = """cd /etc/tidemark

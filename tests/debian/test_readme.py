@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-import trees
-from ports import free_ports
-from server import ROOT
+from lib import trees
+from lib.ports import free_ports
+from lib.server import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", trees.RELEASES)]
 TRY_OUT = """set -e; data=$(mktemp -d)

@@ -1,12 +1,9 @@
 """The fixtures of the tests of the coordinator over real etcd."""
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import etcds  # noqa: E402
+import etcds
 
 
 @pytest.fixture

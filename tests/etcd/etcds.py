@@ -9,7 +9,7 @@ import threading
 import time
 import uuid
 
-from ports import free_ports
+from lib.ports import free_ports
 from tidemark import programs
 from tidemark.cluster.etcds import Etcds
 

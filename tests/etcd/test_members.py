@@ -10,11 +10,11 @@ import time
 import pytest
 
 import etcds
-from ports import free_ports
+from lib.ports import free_ports
 from tidemark import programs
-from tidemark.node import etcd_joining
 from tidemark.etcd import Etcd, Member, Silent
 from tidemark.etcd_arguments import arguments
+from tidemark.node import etcd_joining
 from tidemark.node.etcd_keeping import View
 
 TOKEN = "members"

@@ -10,8 +10,8 @@ import time
 import pytest
 
 import etcds
+from lib.waiting import wait_until
 from tidemark import certificates
-from waiting import wait_until
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from jmapc import serve
-from server import ROOT, binary
+from lib.jmapc import serve
+from lib.server import ROOT, binary
 
 ALONE = {"setup", "claims", "notes", "registers", "appends", "moves", "replicas"}
 NOT_EVERYWHERE = {"notes", "seen"}   # annotations of messages, and a \\Seen of everybody's own

@@ -1,7 +1,7 @@
 """What ops/verify takes for IMAP. The tests' own client reads the same, and must agree."""
 import pytest
 
-import imapc
+from lib import imapc
 from tidemark.imap_response import NoImap, Response
 
 GOOD = [

@@ -1,5 +1,5 @@
 """net.py: the network of a cluster on this machine: loopback, or one of its own, which a test has
-made (tests/cluster/nets.py) and told in the file `net`: its name, and the first three numbers of
+made (tests/lib/nets.py) and told in the file `net`: its name, and the first three numbers of
 its addresses. Node ID is in the namespace NAME-nodeID at PREFIX.ID, etcd ID in NAME-etcdID at
 PREFIX.(200 + ID)."""
 from __future__ import annotations

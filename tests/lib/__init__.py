@@ -1,0 +1,1 @@
+"""The helpers that several folders of tests use."""
