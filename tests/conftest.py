@@ -9,7 +9,6 @@ Tests marked tidemark_only hold what the pages in docs/ decide, where other serv
 import hashlib
 import itertools
 import os
-import time
 import uuid
 
 import pytest
@@ -38,8 +37,6 @@ def pytest_addoption(parser):
     group.addoption("--seed", default=os.environ.get("TIDEMARK_SEED"), type=int)
     group.addoption("--part", type=part_of, metavar="K/N",
                     help="run only the Kth of N shares of the tests")
-    group.addoption("--deadline", type=float, metavar="UNIX-SECONDS",
-                    help="skip the tests that have not begun by this time")
 
 
 def pytest_configure(config):
@@ -48,7 +45,7 @@ def pytest_configure(config):
                  "local_bodies(REASON): needs bodies in local files; skipped with TIDEMARK_COLD",
                  "thorough: left out by ops/test quick",
                  "ci: left out by ops/test, but not by CI",
-                 "slow: left out by ops/test, and mostly by CI"):
+                 "slow: left out by ops/test and by CI"):
         config.addinivalue_line("markers", line)
 
 
@@ -76,9 +73,6 @@ def pytest_collection_modifyitems(config, items):
 
 
 def pytest_runtest_setup(item):
-    deadline = item.config.getoption("--deadline")
-    if deadline is not None and time.time() > deadline:
-        pytest.skip("the deadline has passed")
     marker = item.get_closest_marker("local_bodies")
     if marker and os.environ.get("TIDEMARK_COLD"):
         pytest.skip(marker.args[0])

@@ -4,11 +4,12 @@ import pytest
 from file_kinds import ROWS
 
 
-def cases(site, quick=(), only=lambda row: True):
-    """`site` is "one_node" or "three_nodes". All cases but those named in `quick` are slow."""
+def cases(site, quick=(), ci=(), only=lambda row: True):
+    """`site` is "one_node" or "three_nodes". The cases that no list names are slow."""
     names = {"%s-%s" % (row.name, damage): (row, damage)
              for row in ROWS if not getattr(row, site) and only(row) for damage in row.damages()}
-    assert set(quick) <= set(names)
+    marks = {**dict.fromkeys(quick, ()), **dict.fromkeys(ci, pytest.mark.ci)}
+    assert set(marks) <= set(names)
     return pytest.mark.parametrize("row,damage", [
-        pytest.param(*case, id=name, marks=() if name in quick else pytest.mark.slow)
+        pytest.param(*case, id=name, marks=marks.get(name, pytest.mark.slow))
         for name, case in names.items()])
