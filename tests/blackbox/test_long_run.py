@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from server import ROOT
-from waiting import wait_until
+from lib.server import ROOT
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 
