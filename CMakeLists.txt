@@ -470,16 +470,18 @@ foreach(file ${DRIVERS})
 endforeach()
 # Without a fuzzer its targets are unit tests (tests/fuzz/replay.c).
 file(GLOB FUZZ CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/fuzz/fuzz_*.c)
+set(LIBS_fuzz_admin tm_play -Wl,--wrap=workpool_open -Wl,--wrap=sieve_extensions)
+set(SOURCES_fuzz_peers tests/sim/lib/sim_disk.c)
 if(NOT TIDEMARK_FUZZ)
 	foreach(file ${FUZZ})
 		get_filename_component(name ${file} NAME_WE)
 		string(REPLACE fuzz_ "" what ${name})
-		add_executable(replay_${what} ${TEST_PROGRAM} ${file}
+		add_executable(replay_${what} ${TEST_PROGRAM} ${file} ${SOURCES_${name}}
 			${CMAKE_SOURCE_DIR}/tests/fuzz/replay.c)
 		target_include_directories(replay_${what} PRIVATE ${CMAKE_SOURCE_DIR})
 		target_compile_options(replay_${what} PRIVATE -Wno-missing-prototypes
 			-Wno-missing-declarations)
-		target_link_libraries(replay_${what} PRIVATE tm_server)
+		target_link_libraries(replay_${what} PRIVATE ${LIBS_${name}} tm_server)
 		add_test(NAME replay_${what}
 			COMMAND replay_${what} ${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/${what}
 				${CMAKE_SOURCE_DIR}/tests/mail)
@@ -487,10 +489,10 @@ if(NOT TIDEMARK_FUZZ)
 else()
 	foreach(file ${FUZZ})
 		get_filename_component(name ${file} NAME_WE)
-		add_executable(${name} ${file})
+		add_executable(${name} ${file} ${SOURCES_${name}})
 		target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
 		target_compile_options(${name} PRIVATE -Wno-missing-prototypes)
-		target_link_libraries(${name} PRIVATE tm_server)
+		target_link_libraries(${name} PRIVATE ${LIBS_${name}} tm_server)
 		target_link_options(${name} PRIVATE -fsanitize=fuzzer,address,undefined)
 	endforeach()
 endif()

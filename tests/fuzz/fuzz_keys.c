@@ -64,6 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	rows(bytes);
 	arena_init(&a);
 	row_account(bytes, &a);
+	row_audit(bytes, &a);
 	row_counters(bytes, &a);
 	row_mailbox(bytes, &a);
 	row_dedup(bytes, &a);

@@ -38,6 +38,10 @@ static void tell(struct play *p, struct span line)
 	lmtp_put_local(&p->told, &c.address);
 	check_inside(line, c.original);
 	lmtp_put_original(&p->told, c.original);
+	check_inside(line, c.client_name);
+	check_inside(line, c.client_address);
+	lmtp_put_xtext(&p->told, c.client_name);
+	lmtp_put_xtext(&p->told, c.client_address);
 	buf_putc(&p->told, '\n');
 	if (c.fault == LMTP_FINE && c.verb == LMTP_DATA) {
 		p->data = (struct lmtp_data){ 0 };

@@ -11,6 +11,8 @@ enum { INPUTS = 20000, SEEDS_MAX = 1000, INPUT_MAX_BYTES = 16 * 1024 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 __attribute__((weak)) int LLVMFuzzerInitialize(int *argc, char ***argv);
+/* A target whose inputs take long defines this as their number, instead of INPUTS. */
+__attribute__((weak)) extern const unsigned replay_inputs;
 
 static struct seed {
 	uint8_t *at;
@@ -98,7 +100,8 @@ int main(int argc, char **argv)
 	try_input((const uint8_t *)"", 0);
 	for (unsigned i = 0; i < seed_count; i++)
 		try_input(seeds[i].at, seeds[i].bytes);
-	for (unsigned i = 0; i < random_rounds(INPUTS); i++)
+	for (unsigned i = 0; i < random_rounds(&replay_inputs != NULL ? replay_inputs : INPUTS);
+	     i++)
 		try_another(&r);
 	for (unsigned i = 0; i < seed_count; i++)
 		free(seeds[i].at);

@@ -303,6 +303,12 @@ void conn_count_command(struct conn *c)
 	(void)c;
 }
 
+int conn_duplicate_socket(const struct conn *c)
+{
+	(void)c;
+	return -1;
+}
+
 bool conn_is_unix(const struct conn *c)
 {
 	(void)c;

@@ -1,0 +1,415 @@
+/* fuzz_admin.c: the admin API and the web console, from HTTP to the leader of a simulated node.
+ * Each line of the input is a request, or a header field of the next one:
+ *
+ *	PUT /accounts/alice/quota {"storage":1000}    as the operator
+ *	+X-Forwarded-For: ::1
+ *	~GET /api/me                                  to the console, with its last cookie
+ *
+ * Every request is answered with a status that its operation documents, and with valid JSON. The
+ * console's API needs a session. No sequence of requests makes the lists unreadable. */
+#include "tests/fuzz/parts.h"
+#include "tests/sim/lib/sim_loop.h"
+#include "tests/unit/fake_conn.h"
+#include "tests/unit/play_node.h"
+#include "tests/unit/play_office.h"
+#include "tests/unit/play_world.h"
+
+#include "server/admin/exchange.h"
+#include "server/admin/routes/api.h"
+#include "server/config/config.h"
+#include "server/console/console.h"
+#include "server/console/console_routes.h"
+#include "server/dialog/dialog.h"
+#include "server/dialog/meters.h"
+#include "server/http/http_parse.h"
+#include "server/keys/domain_keys.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+#include "storage/mail/decode.h"
+
+#include <assert.h>
+
+enum { REQUESTS_MAX = 24, POOLS_MAX = 8, ANSWER_MAX_SECONDS = 120, START_DATE = 1800000000 };
+
+const unsigned replay_inputs = 1600;
+
+struct port {
+	struct admin_options options;
+	struct exchanges *exchanges;
+};
+
+static struct config config;
+static struct admin_api operator_api, browser_api;
+static struct {
+	struct port admin, console;
+	struct domain_keys keys;
+	struct console *gate;
+	struct workpool *pools[POOLS_MAX];
+	size_t pool_count;
+	bool collects_pools;
+	struct buf cookie;
+	bool has_signed_in;
+} site;
+
+/* ---- what the linker replaces (CMakeLists.txt) ---- */
+
+int __real_workpool_open(const char *name, unsigned threads, size_t jobs, struct workpool **ret);
+
+/* The workers of a port are private, and a simulated pool runs only on request. */
+int __wrap_workpool_open(const char *name, unsigned threads, size_t jobs, struct workpool **ret)
+{
+	int rc = __real_workpool_open(name, threads, jobs, ret);
+
+	assert(rc == OK && site.pool_count < POOLS_MAX);
+	if (site.collects_pools)
+		site.pools[site.pool_count++] = *ret;
+	return rc;
+}
+
+/* Forwarding needs Sieve, but its routes run no script. */
+const char *__wrap_sieve_extensions(const struct sieve *s)
+{
+	(void)s;
+	return "fileinto";
+}
+
+/* The standby's routes refer to these, which would link the real connections. */
+int admin_open(const struct admin_options *o, struct admin **ret)
+{
+	(void)o;
+	(void)ret;
+	abort();
+}
+
+uint16_t admin_port(const struct admin *a)
+{
+	(void)a;
+	abort();
+}
+
+void admin_close(struct admin **a)
+{
+	(void)a;
+	abort();
+}
+
+/* ---- what server/main provides ---- */
+
+static json_t *report(void *data)
+{
+	(void)data;
+	return json_pack("{s:i}", "node", 1);
+}
+
+static json_t *report_owner(void *data, const char *account)
+{
+	assert(g_utf8_validate(account, -1, NULL));
+	return report(data);
+}
+
+static json_t *check_stores(void *data, bool reads)
+{
+	(void)reads;
+	return report(data);
+}
+
+static int take_wish(void *data, const struct admin_wish *w, const char **ret_why)
+{
+	(void)data;
+	(void)ret_why;
+	assert(w->kind >= ADMIN_WISH_ACCEPT || w->node > 0);
+	return ERR_UNSUPPORTED;
+}
+
+static int step_copy(void *data)
+{
+	(void)data;
+	return OK;
+}
+
+static int take_copy(void *data, const char *name, int64_t oldest, bool is_complete)
+{
+	(void)is_complete;
+	assert(name != NULL && oldest >= 0);
+	return step_copy(data);
+}
+
+static int start_scrub(void *data, uint32_t node)
+{
+	(void)data;
+	return node > 1 ? ERR_NOT_FOUND : OK;
+}
+
+/* ---- the site ---- */
+
+/* These handlers block their thread until a loop answers, which one thread cannot simulate.
+ * fuzz_credentials.c has the certificates. */
+static bool is_blocking(const struct operation *o)
+{
+	return g_regex_match_simple("^/standby|/dkim|/dns|/certificates", o->path, 0, 0);
+}
+
+static void prepare_once(void)
+{
+	static const char yaml[] = "data: /nonexistent\n"
+				   "console: {url: 'https://mail.test'}\n"
+				   "limits: {trusted: 192.0.2.1}\n"; /* the peer of fake_conn.c */
+	static struct operation operations[256];
+	struct buf errors = { 0 };
+	int rc = config_parse(span_str(yaml), "fuzz", &config, &errors);
+
+	assert(rc == OK && admin_api.count <= G_N_ELEMENTS(operations));
+	log_set_level(LOG_LEVEL_ERROR);
+	mail_init();
+	operator_api = (struct admin_api){ operations, 0, admin_api.unmatched, NULL };
+	for (size_t i = 0; i < admin_api.count; i++)
+		if (!is_blocking(&admin_api.operations[i]))
+			operations[operator_api.count++] = admin_api.operations[i];
+	browser_api = console_api;
+	browser_api.base = &operator_api;
+}
+
+static void open_port(struct port *p, const struct admin_options *o)
+{
+	p->options = *o;
+	site.collects_pools = true;
+	int rc = exchanges_open(&p->options, play_node_loop(1), REQUESTS_MAX, &p->exchanges);
+
+	site.collects_pools = false;
+	assert(rc == OK);
+}
+
+static void open_ports(struct front *front)
+{
+	struct metrics *metrics = metrics_create();
+	struct admin_options o = { .socket = "private",
+				   .api = &operator_api,
+				   .keys = &site.keys,
+				   .loop = front_loop(front),
+				   .front = front,
+				   .partitions = 1,
+				   .auth = front_options(front)->auth,
+				   .metrics = metrics,
+				   .node = 1,
+				   .activity = front_options(front)->activity,
+				   .meters = meters_new(metrics),
+				   .sieve = (const void *)&site,
+				   .has_relay = true,
+				   .cluster = report,
+				   .cluster_owner = report_owner,
+				   .summary = report,
+				   .cluster_wish = take_wish,
+				   .copy_look = report,
+				   .copy_begin = step_copy,
+				   .copy_taken = take_copy,
+				   .copy_end = step_copy,
+				   .scrub_report = report,
+				   .scrub_start = start_scrub,
+				   .cold_report = report,
+				   .cold_check = check_stores };
+
+	open_port(&site.admin, &o);
+	site.gate = console_new(&(struct console_options){
+		.front = front, .auth = o.auth, .activity = o.activity, .metrics = metrics });
+	o.socket = NULL;
+	o.api = &browser_api;
+	o.gate = console_gate(site.gate);
+	open_port(&site.console, &o);
+}
+
+static void open_site(void)
+{
+	memset(&site, 0, sizeof(site));
+	play_office_open();
+	play_node_begin(&play_office);
+	sim_clock_set_date(START_DATE);
+	for (unsigned i = 0; i < PLAY_LOOPS; i++)
+		front_set_config(play_node_front(i), &config);
+	world_begin();
+	(void)world_append("INBOX", "", "From: Ann <ann@example.org>\r\nSubject: Hi\r\n\r\nHi\r\n");
+	(void)workpool_open("keygen", 1, 1, &site.keys.generator); /* It never runs. */
+	open_ports(play_node_front(0));
+}
+
+static void close_site(void)
+{
+	exchanges_close(&site.admin.exchanges);
+	exchanges_close(&site.console.exchanges);
+	workpool_close(&site.keys.generator);
+	play_office_close();
+	play_node_end();
+	console_free(&site.gate);
+	meters_free(&site.admin.options.meters);
+	metrics_free(&site.admin.options.metrics);
+	buf_free(&site.cookie);
+}
+
+static void run_until_idle(void)
+{
+	for (bool has_run = true; has_run;) {
+		fake_run();
+		has_run = false;
+		for (size_t i = 0; i < site.pool_count; i++)
+			has_run |= sim_workpool_run(site.pools[i]);
+	}
+}
+
+/* ---- requests ---- */
+
+/* Returns the response, for g_free(). */
+static char *exchange(const struct port *p, struct span request)
+{
+	struct conn *c =
+		fake_conn_open(play_node_loop(1), &dialog_handler, exchanges_service(p->exchanges));
+	const char *response = "";
+
+	fake_conn_send(c, request);
+	for (unsigned seconds = 0; run_until_idle(), *(response = fake_conn_take(c)) == '\0';) {
+		assert(seconds < ANSWER_MAX_SECONDS);
+		seconds++;
+		sim_clock_advance(1000);
+	}
+	char *copy = g_strdup(response);
+
+	fake_conn_die(c);
+	run_until_idle();
+	fake_conn_free(c);
+	return copy;
+}
+
+/* Returns NULL if the request names no operation. */
+static const struct operation *operation_of(const struct port *p, struct span request)
+{
+	const char *prefix = p == &site.console ? "/api" : "";
+	const struct operation *o = NULL;
+	struct buf head = { 0 }, path = { 0 };
+	struct path_parameters unused;
+	struct http_head h;
+
+	if (http_copy_lenient_head(request, &head) > 0 &&
+	    http_parse_lenient_head(buf_span(&head), &h) == 0 && http_decode(h.path, &path)) {
+		char *method = g_strndup(h.method_name.at, h.method_name.bytes);
+
+		buf_putc(&path, '\0');
+		if (g_str_has_prefix(path.at, prefix))
+			o = operation_find(p->options.api, method, path.at + strlen(prefix),
+					   &unused);
+		g_free(method);
+	}
+	buf_free(&head);
+	buf_free(&path);
+	return o;
+}
+
+static void check_status(const struct port *p, const struct operation *o, int status)
+{
+	char digits[16];
+
+	(void)g_snprintf(digits, sizeof(digits), "%d", status);
+	assert(status >= HTTP_OK && status != HTTP_INTERNAL_ERROR);
+	if (o == NULL)
+		return;
+	bool is_success = status < HTTP_BAD_REQUEST;
+
+	assert(is_success || strstr("400 401 403 413 415", digits) != NULL ||
+	       (o->faults != NULL && strstr(o->faults, digits) != NULL) ||
+	       (p == &site.console && status == HTTP_TOO_MANY_REQUESTS));
+	assert(!is_success || status == (o->status == 0 ? HTTP_OK : o->status));
+	if (p == &site.console && is_success && o->run == session_post)
+		site.has_signed_in = true;
+	assert(p != &site.console || !is_success || site.has_signed_in || o->run == session_delete);
+}
+
+static int check_response(const struct port *p, struct span request, const char *response)
+{
+	const char *body = strstr(response, "\r\n\r\n");
+	const char *cookie = strstr(response, "\r\nSet-Cookie: ");
+	const char *type = strstr(response, "\r\nContent-Type: " REQUEST_JSON);
+
+	assert(g_str_has_prefix(response, "HTTP/1.1 ") && body != NULL);
+	int status = (int)g_ascii_strtoll(response + strlen("HTTP/1.1 "), NULL, 10);
+
+	check_status(p, operation_of(p, request), status);
+	if (type != NULL && type < body && body[4] != '\0') {
+		json_t *j = json_loads(body, JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK, NULL);
+
+		assert(json_object_size(j) > 0 || status == HTTP_ACCEPTED);
+		assert(status < HTTP_BAD_REQUEST || json_is_string(json_object_get(j, "error")));
+		json_decref(j);
+	}
+	if (cookie != NULL && cookie < body) {
+		cookie += strlen("\r\nSet-");
+		buf_reset(&site.cookie);
+		buf_printf(&site.cookie, "%.*s\r\n", (int)strcspn(cookie, ";"), cookie);
+	}
+	return status;
+}
+
+/* Returns the status. The given fields are placed so that they override the usual ones. */
+static int send_line(struct span line, struct span fields)
+{
+	const struct port *p = line.at[0] == '~' ? &site.console : &site.admin;
+	char *text = g_strndup(line.at, line.bytes), *body = text + (p == &site.console);
+	const char *method = strsep(&body, " "), *target = strsep(&body, " ");
+	struct buf request = { 0 };
+
+	buf_printf(&request, "%s %s HTTP/1.1\r\nX-Forwarded-Proto: https\r\n", method,
+		   target == NULL ? "/" : target);
+	buf_put_span(&request, fields);
+	if (fields.bytes == 0 || memmem(fields.at, fields.bytes, "Host:", 5) == NULL)
+		buf_puts(&request, "Host: mail.test\r\n");
+	buf_put_span(&request, buf_span(&site.cookie));
+	buf_printf(&request,
+		   "X-Tidemark-Console: 1\r\nContent-Type: " REQUEST_JSON "\r\n"
+		   "Content-Length: %zu\r\n\r\n%s",
+		   body == NULL ? 0 : strlen(body), body == NULL ? "" : body);
+	char *response = exchange(p, buf_span(&request));
+	int status = check_response(p, buf_span(&request), response);
+
+	g_free(response);
+	g_free(text);
+	buf_free(&request);
+	return status;
+}
+
+/* A field that changes the framing would leave the request incomplete. fuzz_http.c has those. */
+static void add_field(struct buf *fields, struct span field)
+{
+	char *text = g_strndup(field.at, field.bytes);
+
+	if (strchr(text, ':') != NULL &&
+	    !g_regex_match_simple("transfer-encoding|content-length|expect", text,
+				  G_REGEX_CASELESS | G_REGEX_RAW, 0))
+		buf_printf(fields, "%s\r\n", text);
+	g_free(text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+	static const char *const lists[] = { "GET /accounts", "GET /aliases", "GET /domains",
+					     "GET /tokens", "GET /audit" };
+	struct span rest = span_of(data, bytes);
+	struct buf fields = { 0 };
+
+	if (operator_api.count == 0)
+		prepare_once();
+	open_site();
+	for (unsigned i = 0; i < REQUESTS_MAX && rest.bytes > 0; i++) {
+		struct span line = take_input_line(&rest);
+
+		if (line.bytes > 0 && line.at[0] == '+') {
+			add_field(&fields, span_of(line.at + 1, line.bytes - 1));
+		} else if (line.bytes > 0) {
+			(void)send_line(line, buf_span(&fields));
+			buf_reset(&fields);
+		}
+	}
+	for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
+		int status = send_line(span_str(lists[i]), span_str(""));
+
+		assert(status == HTTP_OK);
+	}
+	buf_free(&fields);
+	close_site();
+	return 0;
+}
