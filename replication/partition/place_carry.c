@@ -71,11 +71,25 @@ static void take_step(struct partition *p, struct place_step s)
 			say(p, "removing replica (placement plan)", s.node);
 		return;
 	case PLACE_HAND_OVER:
-		if (!wants_to_leave(p, s.node) && !has_worse_lanes(p, s.node) &&
-		    partition_hand_over(p, s.node))
+		if (partition_hand_over(p, s.node))
 			say(p, "transferring leadership (placement plan)", s.node);
 		return;
 	}
+}
+
+/* The leader may know better than the placer which followers cannot lead. */
+static void follow_order(struct partition *p, struct place_order *o)
+{
+	const struct configuration *c = partition_config(p);
+
+	for (unsigned i = 0; i < o->count; i++) {
+		node_id node = o->wanted[i].node;
+
+		if (node.v != c->leader.v && configuration_has_member(c, node) &&
+		    (wants_to_leave(p, node) || has_worse_lanes(p, node)))
+			o->wanted[i].ready = false;
+	}
+	take_step(p, place_next(c, o));
 }
 
 /* If it is room that is missing, only who has more than a little brings it. */
@@ -117,7 +131,7 @@ void place_take(struct partition *p, const struct transport_message *m)
 	if (replica_lacks_members(&p->replica))
 		rescue(p, &o);
 	else if (clock_boot_ms() >= p->lead.rescued_ms + PLACE_RESCUED_MILLISECONDS)
-		take_step(p, place_next(c, &o));
+		follow_order(p, &o);
 }
 
 void place_recall(struct partition *p)

@@ -100,6 +100,25 @@ static struct place_step about_learner(const struct configuration *c, const stru
 	return (struct place_step){ .kind = PLACE_NOTHING };
 }
 
+static bool can_lead(const struct configuration *c, const struct place_order *o, node_id node)
+{
+	return configuration_has_member(c, node) && is_ready(o, node);
+}
+
+/* Returns the follower that should lead, or 0. A leader that only remains to be removed does not
+ * wait for the planned one. */
+static node_id choose_successor(const struct configuration *c, const struct place_order *o)
+{
+	if (o->leader.v == 0 || o->leader.v == c->leader.v)
+		return (node_id){ 0 };
+	if (can_lead(c, o, o->leader))
+		return o->leader;
+	for (unsigned i = 0; !wants(o, c->leader) && is_complete(c, o) && i < o->count; i++)
+		if (can_lead(c, o, o->wanted[i].node))
+			return o->wanted[i].node;
+	return (node_id){ 0 };
+}
+
 struct place_step place_next(const struct configuration *c, const struct place_order *o)
 {
 	node_id missing = who_is_missing(c, o), spare = who_is_too_much(c, o);
@@ -111,10 +130,9 @@ struct place_step place_next(const struct configuration *c, const struct place_o
 		return (struct place_step){ PLACE_TAKE_ON, missing };
 	if (spare.v != 0 && (is_complete(c, o) || (missing.v != 0 && !room)))
 		return (struct place_step){ PLACE_LEAVE_OUT, spare };
-	if (o->leader.v != 0 && o->leader.v != c->leader.v &&
-	    configuration_has_member(c, o->leader) && is_ready(o, o->leader))
-		return (struct place_step){ PLACE_HAND_OVER, o->leader };
-	return (struct place_step){ .kind = PLACE_NOTHING };
+	node_id successor = choose_successor(c, o);
+
+	return (struct place_step){ successor.v != 0 ? PLACE_HAND_OVER : PLACE_NOTHING, successor };
 }
 
 /* ---- too few members ---- */

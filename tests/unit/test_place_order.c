@@ -64,6 +64,13 @@ START_TEST(one_step_at_a_time)
 	/* Who leads is not to be changed, or cannot be. */
 	next_is("123", 0, order("123", 0), PLACE_NOTHING, 0);
 	next_is("123", 0, order("1!23", 2), PLACE_NOTHING, 0);
+	/* A leader that is drained does not wait for a planned leader that is impaired. */
+	next_is("1234", 0, order("!423", 4), PLACE_HAND_OVER, 2);
+	next_is("1234", 0, order("!4!23", 4), PLACE_HAND_OVER, 3);
+	next_is("1234", 0, order("!4!2!3", 4), PLACE_NOTHING, 0);
+	next_is("2341", 0, order("!423", 4), PLACE_LEAVE_OUT, 1);
+	next_is("234", 0, order("!423", 4), PLACE_NOTHING, 0);
+	next_is("123", 0, order("!423", 4), PLACE_NOTHING, 0); /* it has to stay anyway */
 }
 END_TEST
 
