@@ -7,6 +7,7 @@
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
+#include "storage/datadir/identity_locks.h"
 #include "storage/log/log_hold.h"
 #include "storage/log/marks.h"
 
@@ -14,7 +15,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -138,18 +138,25 @@ static void hold_again(struct data_copy *c)
 
 /* ---- its user ---- */
 
-/* He has a lock on DIR/node as long as he lives. */
-static bool is_used(const struct data_copy *c)
+/* Returns the number of running backups. The copy has a hard link to the identity file, which
+ * finds a lock on a file that was replaced before this process started. */
+static unsigned count_users(const struct data_copy *c)
 {
 	char path[PATH_MAX_BYTES + 32];
 
-	(void)snprintf(path, sizeof(path), "%s/node", c->dir);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	bool used = fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0;
+	(void)snprintf(path, sizeof(path), "%s/node", c->path);
+	identity_locks_watch(open(path, O_RDONLY | O_CLOEXEC));
+	int fd = open(file_join(path, c->dir, "node"), O_RDONLY | O_CLOEXEC);
 
-	if (fd >= 0)
-		(void)close(fd);
-	return used;
+	identity_locks_watch(fd);
+	unsigned count = identity_locks_count();
+
+	return fd < 0 && count == 0 ? 1 : count; /* without the file, a lock cannot be ruled out */
+}
+
+static bool is_used(const struct data_copy *c)
+{
+	return count_users(c) > 0;
 }
 
 /* Under the lock. Who was killed does not say that he needs it no more, and it keeps the room of
@@ -357,7 +364,8 @@ int data_copy_begin(struct data_copy *c)
 	int rc = ERR_BUSY;
 
 	(void)pthread_mutex_lock(&c->lock);
-	if (c->state != DATA_COPY_IN_WORK) {
+	/* Two backups do not exclude each other if their locks are on different files. */
+	if (c->state != DATA_COPY_IN_WORK && count_users(c) <= 1) {
 		c->state = DATA_COPY_IN_WORK; /* ends the thread of the one before */
 		join(c);
 		rc = thread_start(&c->thread, run, c);

@@ -10,8 +10,8 @@
  *	DIR/copy/node, nodes, secret, stores, self-signed.*
  *
  * So it is a data directory that starts by itself, as one whose log begins anew at C. It stands in
- * DIR/copy.new until it is whole. Who uses it has a lock (flock) on DIR/node: when nobody has that
- * any more, the copy goes, soon or at the next start, since it keeps the room of what is deleted.
+ * DIR/copy.new until it is whole. Its user has a lock on DIR/node (identity_locks.h). Without one,
+ * the copy is removed, soon or at the next start, since it occupies the space of deleted data.
  *
  * When somebody says that he has taken the copy, the log is kept from there on for the next one,
  * within the bounds of log_hold.h, also over a restart: DIR/copied has the name that he gave it.
@@ -32,7 +32,8 @@ struct data_copy *data_copy_new(struct db *db, const char *dir);
 /* Waits for the one in work; what there is stays. Accepts NULL, leaves NULL. */
 void data_copy_free(struct data_copy **c);
 
-/* Make one, instead of what there is. ERR_BUSY: one is in work. ERR_IO: no thread. */
+/* Make one, instead of what there is. ERR_BUSY: one is in work, or two backups are running.
+ * ERR_IO: no thread. */
 int data_copy_begin(struct data_copy *c);
 /* It is safe elsewhere under this name, of up to DATA_COPY_NAME_BYTES. `oldest`: when the first of
  * those was made that are there, in unix seconds; 0: nobody says. ERR_NOT_FOUND: there is none that

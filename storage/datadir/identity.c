@@ -13,6 +13,7 @@
 #include "storage/base/features.h"
 #include "storage/base/file.h"
 #include "storage/base/hex.h"
+#include "storage/datadir/identity_locks.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -116,7 +117,12 @@ static int write_with_protocol(const char *path, const struct db_identity *id, u
 	if (protocol != 0)
 		(void)snprintf(text + bytes, sizeof(text) - (size_t)bytes, "protocol %u\n",
 			       protocol);
-	return file_replace(path, text, strlen(text));
+	int replaced = open(path, O_RDONLY | O_CLOEXEC);
+	int rc = file_replace(path, text, strlen(text)), error = errno;
+
+	identity_locks_watch(replaced);
+	errno = error; /* for why_not() */
+	return rc;
 }
 
 static int identity_write(const char *path, const struct db_identity *id)

@@ -26,9 +26,11 @@ from tidemark.backup import words
 from tidemark.backup.anew import passwords_in
 from tidemark.backup.back import Known, known
 from tidemark.backup.identity import Identity
+from tidemark.backup.node import alone, wait_for_copy
 from tidemark.backup.pace import Done, Pace
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.vault import Content, Run, Share
+from tidemark.messages import Trouble
 from tidemark.migrate.here import Here
 from tidemark.migrate.usage import Usage
 
@@ -1061,6 +1063,48 @@ def test_two_backups_at_a_time(place):
         assert p.returncode == 0 or "is running" in text or "in use" in text, text
     _, r = place.ops("backup", "--check")
     assert r["problems"] == 0
+
+
+def make_snapshot(server):
+    server.admin.checked("POST", "/copy")
+    wait_until(lambda: server.admin.checked("GET", "/copy")["state"] == "ready")
+    return os.path.join(server.data, "copy")
+
+
+def record_newer_protocol(server):
+    before = os.stat(os.path.join(server.data, "node"))
+    server.admin.checked("POST", "/standby")
+    assert not os.path.samestat(before, os.stat(os.path.join(server.data, "node")))
+
+
+def test_the_lock_of_a_backup_outlasts_the_file_that_it_is_on(place):
+    server = place.server
+    with alone(server.data):
+        snapshot = make_snapshot(server)
+        record_newer_protocol(server)
+        said, _ = place.ops("backup", code=1)
+        assert "already in progress" in said
+        assert server.stop() == 0
+        server.start()
+        assert os.path.exists(snapshot)
+        with pytest.raises(Trouble, match="has restarted"):
+            wait_for_copy(SimpleNamespace(ask=server.admin.checked))
+    place.ops("backup")
+
+
+@pytest.mark.slow
+def test_a_newer_protocol_does_not_remove_the_snapshot_of_a_backup(place):
+    other = Server().start()
+    try:
+        with alone(place.server.data):
+            record_newer_protocol(place.server)
+            snapshot = make_snapshot(place.server)
+            unused = make_snapshot(other)
+            wait_until(lambda: not os.path.exists(unused))
+            assert place.server.admin.checked("GET", "/copy")["state"] == "ready"
+        wait_until(lambda: not os.path.exists(snapshot))
+    finally:
+        other.remove()
 
 
 @pytest.mark.slow

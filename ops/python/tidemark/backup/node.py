@@ -101,6 +101,9 @@ def wait_for_copy(admin: Admin) -> dict[str, object]:
             raise Trouble("the server did not finish its snapshot of the data directory within %d s"
                           % MAKING_SECONDS)
         time.sleep(LOOK_SECONDS)
+    if facts["state"] == "none":
+        raise Trouble("the server has restarted or removed its snapshot of the data directory; "
+                      "run the backup again")
     if facts["state"] != "ready":
         raise Trouble("the server could not create a snapshot of its data directory: %s" % (
             "its disk is full, or its message store is damaged" if facts["error"] == "no-space"
