@@ -432,6 +432,8 @@ static void order_all(struct placer *p)
 void placer_tick(struct placer *p, uint64_t now_ms)
 {
 	p->now_ms = now_ms;
+	if (p->first_tick_ms == 0)
+		p->first_tick_ms = now_ms;
 	for (unsigned i = 0; i < p->node_count; i++)
 		look_at(p, &p->nodes[i]);
 	placer_wish_tick(p);
@@ -494,6 +496,15 @@ unsigned placer_nodes(const struct placer *p, struct placer_node **ret)
 		count_config(p, &p->configs[id], nodes);
 	*ret = nodes;
 	return p->node_count;
+}
+
+void placer_describe_unlisted(const struct placer *p, struct placer_node *node)
+{
+	const struct known_node n = { .row = node->row };
+
+	node->here = is_self(p, &n) || placer_is_here(p, &n);
+	node->silent_ms = silent_ms(p, &n);
+	node->known_ms = p->now_ms - p->first_tick_ms;
 }
 
 const struct configuration *placer_config(const struct placer *p, partition_id id)

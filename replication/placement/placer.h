@@ -93,6 +93,8 @@ struct placer_figures {
 void placer_figures(const struct placer *p, struct placer_figures *ret);
 /* All nodes by rising id, the removed ones too; returns how many. free(*ret). */
 unsigned placer_nodes(const struct placer *p, struct placer_node **ret);
+/* Completes a node of which only `row` is set, because the coordinator has not listed it yet. */
+void placer_describe_unlisted(const struct placer *p, struct placer_node *node);
 /* Version 0: not known. */
 const struct configuration *placer_config(const struct placer *p, partition_id id);
 

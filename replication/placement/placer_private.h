@@ -34,7 +34,7 @@ struct open_wish {
 
 struct placer {
 	struct placer_options options;
-	uint64_t now_ms;
+	uint64_t now_ms, first_tick_ms;
 
 	/* What is known; by rising id. */
 	struct known_node *nodes;

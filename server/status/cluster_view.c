@@ -77,16 +77,16 @@ static void count_loop(struct census *c, unsigned loop)
 static unsigned count_known(struct census *c)
 {
 	const struct node *node = c->node;
-	const struct node_row *row;
 	unsigned n = 0;
 
 	while (node_cluster_known(node, n) != NULL)
 		n++;
 	c->view->nodes = mem_zalloc(n + 1, sizeof(c->view->nodes[0]));
 	for (unsigned i = 0; i < n; i++) {
-		row = node_cluster_known(node, i);
-		c->view->nodes[i].row = *row;
-		c->view->nodes[i].here = row->id.v == node->db->identity.node;
+		struct placer_node *known = &c->view->nodes[i];
+
+		known->row = *node_cluster_known(node, i);
+		placer_describe_unlisted(node_placer(node), known);
 	}
 	return n;
 }

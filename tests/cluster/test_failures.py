@@ -3,6 +3,7 @@ import contextlib
 import os
 import re
 import signal
+import subprocess
 import threading
 import time
 
@@ -10,6 +11,10 @@ import pytest
 
 from lib.imapc import Closed, Lit
 from lib.mails import simple_mail
+from lib.server import ROOT
+from lib.waiting import wait_until
+from tidemark.messages import Trouble
+from tidemark.node_reports import known_to
 
 STALL_LIMIT = 20.0  # seconds that a session may wait: less than an op's timeout, on a busy machine
 
@@ -256,6 +261,29 @@ def test_without_etcd_the_owner_is_away_for_a_moment(cluster):
     assert subjects(c) == t.done
     assert cluster.owner(a.name) == a.owner
     cluster.heal()
+
+
+@pytest.mark.ci
+def test_after_a_restart_without_etcd_the_status_knows_which_nodes_run(make_cluster):
+    def states():
+        with contextlib.suppress(Trouble):  # node 1 is starting
+            return [node["state"] for node in known_to(cluster.nodes[1]["admin"])]
+    cluster = make_cluster(partitions=2)
+    cluster.etcd_signal(1, signal.SIGKILL)
+    cluster.kill(1)
+    starting = subprocess.Popen(  # It would wait for etcd.
+        [os.path.join(ROOT, "ops", "cluster"), "start", "--dir", cluster.dir, "--node", "1"],
+        env=cluster.env, stdout=subprocess.DEVNULL)
+    try:
+        wait_until(lambda: "etcd is unreachable" in cluster.log(1).rpartition("listening")[2])
+        wait_until(lambda: states() == ["up", "up", "up"], 30, step=0.2)
+    finally:
+        starting.kill()
+        starting.wait()
+    cluster.kill(3)
+    wait_until(lambda: states() == ["up", "up", "down"], 30, step=0.2)
+    health = cluster.admin(1).checked("GET", "/cluster/health")
+    assert [node["state"] for node in health["nodes"]][:2] == ["up", "up"]
 
 
 @pytest.mark.ci
