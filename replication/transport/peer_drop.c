@@ -6,6 +6,9 @@
 
 #include <assert.h>
 
+/* A peer's drops belong together unless they pause for this long. */
+enum { EPISODE_GAP_MILLISECONDS = 10 * 1000 };
+
 static const struct {
 	const char *name;
 	const char *meaning; /* for people */
@@ -33,6 +36,14 @@ static const struct {
 	[DROP_LOST_PEER] = { "lost-peer", "connection lost" },
 };
 
+/* These accompany each restart, pause, addition and removal of a node. DROP_TAKEN is among them
+ * because a restarted node may receive the answer to its predecessor's challenge. */
+static const bool is_transient[DROP_KINDS] = {
+	[DROP_UNKNOWN_NODE] = true, [DROP_OLD_SESSION] = true, [DROP_REPLAY] = true,
+	[DROP_UNASKED] = true,      [DROP_TAKEN] = true,       [DROP_NO_PEER] = true,
+	[DROP_QUEUE_FULL] = true,   [DROP_TOO_LATE] = true,    [DROP_LOST_PEER] = true,
+};
+
 const char *peer_drop_name(enum peer_drop why)
 {
 	assert(why < DROP_KINDS);
@@ -56,17 +67,33 @@ void peer_drops_init(struct peer_drops *d, struct metrics *m, const char *lane)
 	}
 }
 
+/* One peer is followed at a time; the next one's turn comes when its drops have ended. */
+static void extend_episode(struct drop_episode *e, node_id peer, uint64_t now_ms)
+{
+	if (e->last_ms == 0 || now_ms - e->last_ms >= EPISODE_GAP_MILLISECONDS)
+		*e = (struct drop_episode){ .peer = peer, .first_ms = now_ms };
+	if (e->peer.v == peer.v)
+		e->last_ms = now_ms;
+}
+
 void peer_drops_count(struct peer_drops *d, enum peer_drop why, node_id peer, uint64_t count,
 		      uint64_t now_ms)
 {
 	assert(why > DROP_NONE && why < DROP_KINDS);
+	struct drop_episode *episode = &d->log[why].episode;
+
 	counter_add(d->counters[why], count);
 	d->log[why].untold += count;
+	extend_episode(episode, peer, now_ms);
 	if (d->log[why].told_ms != 0 && now_ms - d->log[why].told_ms < PEER_DROP_LOG_MILLISECONDS)
 		return;
-	log_warn("dropped messages between nodes", LOG_STR("lane", d->lane),
-		 LOG_STR("reason", kinds[why].name), LOG_STR("meaning", kinds[why].meaning),
-		 LOG_U64("peer", peer.v), LOG_U64("count", d->log[why].untold));
+	bool persists = now_ms - episode->first_ms >= PEER_DROP_LOG_MILLISECONDS;
+
+	log_at(persists || !is_transient[why] ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
+	       "dropped messages between nodes", LOG_STR("lane", d->lane),
+	       LOG_STR("reason", kinds[why].name), LOG_STR("meaning", kinds[why].meaning),
+	       LOG_U64("peer", (persists ? episode->peer : peer).v),
+	       LOG_U64("count", d->log[why].untold), LOG_END);
 	d->log[why].told_ms = now_ms;
 	d->log[why].untold = 0;
 }

@@ -1,6 +1,7 @@
 /* peer_drop.h: why something that nodes said to each other was dropped. Every drop is counted, and
  * told once per reason and minute; nothing else ever happens because of one: the protocols above
- * repeat what they need (N2). */
+ * repeat what they need (N2). The drops that a restart causes are a warning only if they continue
+ * for a minute. */
 #ifndef REPLICATION_TRANSPORT_PEER_DROP_H
 #define REPLICATION_TRANSPORT_PEER_DROP_H
 
@@ -41,6 +42,12 @@ enum peer_drop {
 /* "stranger", "other-cluster", ..., for tests. Thread: any. */
 const char *peer_drop_name(enum peer_drop why);
 
+/* Consecutive drops for one reason and one peer. */
+struct drop_episode {
+	node_id peer;
+	uint64_t first_ms, last_ms;
+};
+
 /* The book of one lane. Thread: the lane's. */
 struct peer_drops {
 	const char *lane;
@@ -48,6 +55,7 @@ struct peer_drops {
 	struct {
 		uint64_t told_ms; /* 0: never */
 		uint64_t untold;
+		struct drop_episode episode;
 	} log[DROP_KINDS];
 };
 
