@@ -369,7 +369,7 @@ void link_adopt(struct link *l, struct door_caller *c)
 /* N3: the connection is not writable, or challenges go unanswered, for too long. */
 static bool is_stuck(const struct link *l, const struct link_peer *p)
 {
-	bool blocked = l->now_ms - p->waiting_ms >= LINK_REDIAL_MILLISECONDS;
+	bool blocked = !l->is_patient && l->now_ms - p->waiting_ms >= LINK_REDIAL_MILLISECONDS;
 	bool unanswered = link_challenge_is_due(l, p) &&
 			  p->challenge_wait_ms >= LINK_CHALLENGE_MAX_MILLISECONDS;
 
@@ -554,6 +554,7 @@ int link_open(const struct link_options *o, struct link **ret)
 	l->user = o->user;
 	l->lane = &lanes[o->lane];
 	l->channel = o->channel;
+	l->is_patient = o->is_patient;
 	l->channels = MAX(o->channels, 1);
 	assert(l->channel < l->channels && l->channels <= TRANSPORT_CHANNELS_MAX);
 	l->nanomsg_max = o->by_lines ? 0 : l->lane->nanomsg_max / l->channels;

@@ -66,6 +66,7 @@ struct link_options {
 	uint16_t bind_port;     /* 0: one that is free (tests) */
 	size_t frame_max_bytes; /* 0: what the lane allows, which is also the most */
 	bool by_lines;          /* no socket is nanomsg's (tests) */
+	bool is_patient;        /* a connection that is not writable stays open (tests) */
 	struct link_user user;
 	struct metrics *metrics; /* may be NULL */
 };

@@ -52,6 +52,7 @@ struct link {
 	struct seal_end end;
 	uint16_t port;
 	unsigned channel, channels;
+	bool is_patient;
 	struct link_door *door;
 	uint64_t guard_ms;      /* when it is looked after next */
 	uint64_t crowd_told_ms; /* when strangers were last too many */

@@ -75,6 +75,7 @@ struct transport_options {
 	struct boot_id boot;
 	uint8_t version; /* 0: peer_frames(); others are for tests */
 	bool by_lines;   /* no socket is nanomsg's (tests) */
+	bool is_patient; /* a stall drops no message and ends no connection (tests) */
 	struct seal_keys keys;
 	const char *bind_host; /* an address of this machine, or "*" */
 	uint16_t control_port; /* 0: one that is free (tests) */

@@ -60,6 +60,7 @@ struct transport_lane {
 	unsigned channel, channel_count;
 	struct transport_lane *const *channels;
 	size_t queue_max;
+	bool is_patient;
 	bool (*is_compact)(void *data);
 	struct transport_message *(*copy_large)(uint8_t kind, struct span contents);
 	struct inbox *(*route)(void *data, const struct transport_message *m);
@@ -218,7 +219,7 @@ static void expire(struct transport_lane *l)
 	GHashTableIter i;
 	gpointer node, value;
 
-	if (l->queued_bytes == 0 || link_now_ms(l->link) < l->expire_ms)
+	if (l->queued_bytes == 0 || l->is_patient || link_now_ms(l->link) < l->expire_ms)
 		return;
 	l->expire_ms = link_now_ms(l->link) + EXPIRE_MILLISECONDS;
 	g_hash_table_iter_init(&i, l->queues);
@@ -657,6 +658,7 @@ static struct link_options link_options_of(const struct transport_options *o,
 		.boot = o->boot,
 		.version = o->version,
 		.by_lines = o->by_lines,
+		.is_patient = o->is_patient,
 		.keys = o->keys,
 		.bind_host = o->bind_host,
 		.bind_port = l->lane == LANE_CONTROL ? o->control_port : o->bulk_port,
@@ -684,6 +686,7 @@ int transport_lane_open(const struct transport_options *o, enum peer_lane lane, 
 	l->channels = channels;
 	l->queue_max =
 		lane == LANE_BULK ? TRANSPORT_BULK_QUEUE_MAX_BYTES : TRANSPORT_PEER_QUEUE_MAX_BYTES;
+	l->is_patient = o->is_patient;
 	l->is_compact = o->is_compact;
 	l->copy_large = o->copy_large;
 	l->route = o->route;

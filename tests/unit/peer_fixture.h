@@ -61,11 +61,13 @@ static inline void peer_deliver(struct message *m, void *receiver)
 	n->m = (struct transport_message *)m;
 }
 
+/* Such a node loses no message while the machine stalls. */
 static inline struct transport_options peer_options(uint32_t id)
 {
 	struct transport_options o = { .cluster = PEER_CLUSTER,
 				       .self = { id },
 				       .by_lines = id % 2 == 0,
+				       .is_patient = true,
 				       .keys = peer_keys(7, -1),
 				       .bind_host = "127.0.0.1",
 				       .route = peer_route,
@@ -96,6 +98,15 @@ static inline void peer_start_with(struct peer_node *n, struct transport_options
 static inline void peer_start(struct peer_node *n, uint32_t id)
 {
 	peer_start_with(n, peer_options(id));
+}
+
+/* Starts a node with a server's time limits, which drops what has waited for a second. */
+static inline void peer_start_impatient(struct peer_node *n, uint32_t id)
+{
+	struct transport_options o = peer_options(id);
+
+	o.is_patient = false;
+	peer_start_with(n, o);
 }
 
 static inline void peer_end(struct peer_node *n)

@@ -133,6 +133,7 @@ static void end_start(struct end *e, uint32_t id, unsigned channels)
 	e->channels = o.channels[LANE_CONTROL] = channels;
 	o.peer_channels = peer_channels;
 	o.proof = proof;
+	o.is_patient = false;
 	ck_assert_int_eq(heartbeat_open(&h, &e->h), OK);
 	ck_assert_int_eq(heartbeat_start(e->h), OK);
 	peer_start_with(&e->node, o);

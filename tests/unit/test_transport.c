@@ -290,7 +290,7 @@ START_TEST(dead_peer_costs_a_bounded_queue)
 	struct peer_node a, b;
 	enum { EACH = 100 * 1024, COUNT = 2 * TRANSPORT_PEER_QUEUE_MAX_BYTES / EACH };
 
-	peer_start(&a, 1);
+	peer_start_impatient(&a, 1);
 	peer_start(&b, 2);
 	peer_acquaint(&a, &b);
 	peer_await_way(&a, &b);
@@ -304,6 +304,30 @@ START_TEST(dead_peer_costs_a_bounded_queue)
 	peer_knows(&b, &a);
 	peer_await_way(&a, &b);
 	peer_end(&a);
+	peer_end(&b);
+}
+END_TEST
+
+/* b ignores the challenges of nodes that it does not know yet. */
+START_TEST(stalled_handshake_drops_a_message_unless_the_sender_is_patient)
+{
+	struct peer_node patient, impatient, b;
+
+	peer_start(&patient, 1);
+	peer_start(&b, 2);
+	peer_start_impatient(&impatient, 3);
+	peer_knows(&patient, &b);
+	peer_knows(&impatient, &b);
+	peer_send(&patient, LANE_CONTROL, 2, 8, 1);
+	for (uint64_t drops = 1; drops <= 2;
+	     drops++) { /* the second shows that a second has passed */
+		peer_send(&impatient, LANE_CONTROL, 2, 8, 3);
+		peer_await_drops(&impatient, LANE_CONTROL, DROP_TOO_LATE, drops);
+	}
+	peer_knows(&b, &patient);
+	ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), 1);
+	peer_end(&patient);
+	peer_end(&impatient);
 	peer_end(&b);
 }
 END_TEST
@@ -369,7 +393,7 @@ START_TEST(more_peers_than_nanomsg_has_sockets)
 
 	ck_assert_int_eq(bind(closed, (struct sockaddr *)&at, sizeof(at)), 0);
 	ck_assert_int_eq(getsockname(closed, (struct sockaddr *)&at, &bytes), 0);
-	peer_start(&a, 1);
+	peer_start_impatient(&a, 1);
 	peer_start(&b, 2);
 	peer_acquaint(&a, &b);
 	for (uint32_t i = 0; i < DEAD; i++) {
@@ -384,12 +408,11 @@ START_TEST(more_peers_than_nanomsg_has_sockets)
 	}
 	ck_assert_uint_eq(peer_number(m), 1);
 	peer_await_drops(&a, LANE_BULK, DROP_TOO_LATE, DEAD);
-	for (uint32_t i = 0; i < DEAD; i++) { /* and once more, with a socket for each to be had */
+	for (uint32_t i = 0; i < DEAD; i++) /* and once more, with a socket for each to be had */
 		peer_send(&a, LANE_BULK, 100 + i, 8, i);
-		peer_send(&a, LANE_BULK, 2, 8, i);
-	}
+	await((peer_send(&a, LANE_BULK, 2, 8, 2), m = peer_take(&b, 100)) != NULL &&
+	      peer_number(m) == 2);
 	peer_await_drops(&a, LANE_BULK, DROP_TOO_LATE, 2 * DEAD);
-	ck_assert_ptr_nonnull(peer_take(&b, AWAIT_MILLISECONDS));
 	(void)close(closed);
 	peer_end(&a);
 	peer_end(&b);
@@ -511,7 +534,7 @@ START_TEST(node_id_that_is_taken)
 
 	peer_start(&a, 1);
 	peer_start(&b, 2);
-	peer_start(&twin, 1);
+	peer_start_impatient(&twin, 1);
 	peer_acquaint(&a, &b);
 	peer_knows(&twin, &b);
 	peer_await_way(&a, &b);
@@ -545,6 +568,7 @@ int main(void)
 	tcase_add_test(c, port_that_is_in_use);
 	tcase_add_test(c, peer_restarts);
 	tcase_add_test(c, dead_peer_costs_a_bounded_queue);
+	tcase_add_test(c, stalled_handshake_drops_a_message_unless_the_sender_is_patient);
 	tcase_add_test(c, peer_moves_to_another_address);
 	tcase_add_test(c, redial_loses_no_session);
 	tcase_add_test(c, more_peers_than_nanomsg_has_sockets);
