@@ -224,6 +224,14 @@ static void refuse_request(struct access *a, struct request *r, int status, cons
 	log_refusal(a, r, why, user);
 }
 
+/* The user of a closed socket is unknown (peer_user.h). This happens to root's own requests if they
+ * time out while the server is paused. */
+static bool is_abandoned(const struct access *a, const struct request *r, struct log_field user)
+{
+	return !a->only_tokens && user.kind == LOG_KIND_END && access_bearer(r).bytes == 0 &&
+	       peer_is_local_and_closed(r->socket);
+}
+
 /* These two log the wording of earlier releases, because operators' log filters match it. */
 static void refuse_unknown(struct access *a, struct request *r, struct log_field user)
 {
@@ -233,6 +241,14 @@ static void refuse_unknown(struct access *a, struct request *r, struct log_field
 			      : "not authorized: run this as root or as the server's user "
 				"on the server's machine, or send the token in the file "
 				"admin-token of the data directory");
+	if (is_abandoned(a, r, user)) {
+		uint64_t left_out;
+
+		if (log_limit_allows(&a->abandoned, clock_boot_ms(), &left_out))
+			log_info("admin request ignored: its client has disconnected",
+				 LOG_STR("path", r->path.at), LOG_LEFT_OUT(left_out));
+		return;
+	}
 	log_refusal(a, r,
 		    a->only_tokens
 			    ? "not authorized: this needs a token (tidemark token)"

@@ -25,7 +25,7 @@ struct access {
 	const char *tokens_file; /* of others (user.h); NULL: there are none */
 	bool is_private;         /* a Unix socket that only who may do everything can open */
 	bool only_tokens;        /* other machines call it, by any name */
-	struct log_limit refusals;
+	struct log_limit refusals, abandoned;
 };
 
 /* Sets the answer if this must not be, or not so. When the header is there. Thread: admin's. */

@@ -14,6 +14,7 @@
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdalign.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -217,4 +218,18 @@ int peer_user(int fd, uid_t *ret)
 	int rc = find_user(fd, ask_diag, ret);
 
 	return rc == ERR_UNSUPPORTED ? peer_user_of_table(fd, ret) : rc;
+}
+
+bool peer_is_local_and_closed(int fd)
+{
+	struct pollfd closed = { .fd = fd, .events = POLLRDHUP };
+	struct ends e;
+
+	if (!find_ends(fd, &e))
+		return false;
+	bool is_loopback = e.family == AF_INET && ntohl(e.there.address[0]) >> 24 == IN_LOOPBACKNET;
+
+	return (is_loopback ||
+		memcmp(e.there.address, e.here.address, sizeof(e.here.address)) == 0) &&
+	       poll(&closed, 1, 0) == 1;
 }

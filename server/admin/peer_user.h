@@ -5,6 +5,7 @@
 #ifndef SERVER_ADMIN_PEER_USER_H
 #define SERVER_ADMIN_PEER_USER_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 /* 0: *ret is the user who opened the other end of `fd`. ERR_NOT_FOUND: nobody in this network
@@ -12,5 +13,7 @@
 int peer_user(int fd, uid_t *ret);
 /* The same from /proc, for kernels without sock_diag: slow where there are many connections. */
 int peer_user_of_table(int fd, uid_t *ret);
+/* Returns true if the other end is on this machine, and has closed its side of the connection. */
+bool peer_is_local_and_closed(int fd);
 
 #endif

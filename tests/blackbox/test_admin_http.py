@@ -2,6 +2,7 @@
 refused as ambiguous, and what still answers while other threads are stuck."""
 import contextlib
 import json
+import os
 import signal
 import select
 import socket
@@ -10,6 +11,7 @@ import struct
 import pytest
 
 from lib.server import Server
+from lib.waiting import wait_until
 from stopped_threads import stopped_threads
 
 pytestmark = pytest.mark.tidemark_only
@@ -227,3 +229,20 @@ def test_silent_clients_are_disconnected(server):
         mute.socket.settimeout(200)
         assert mute.is_closed() and in_header.is_closed()
         assert in_body.status() == 408 and in_body.is_closed()
+
+
+def test_a_request_that_timed_out_during_a_pause_is_no_warning(server):
+    def refusals():
+        return [line for line in server.logs[lines:] if "admin request" in line]
+    lines = len(server.logs)
+    server.signal(signal.SIGSTOP)
+    try:
+        os.waitid(os.P_PID, server.process.pid, os.WSTOPPED | os.WNOWAIT)
+        for request in (LIST, LIST[:-2] + b"Authorization: Bearer wrong\r\n\r\n"):
+            with Client(server, request):
+                pass
+    finally:
+        server.signal(signal.SIGCONT)
+    wait_until(lambda: len(refusals()) == 2)
+    assert sorted(("level=warn" in line, "not authorized" in line) for line in refusals()) == [
+        (False, False), (True, True)]

@@ -225,6 +225,7 @@ START_TEST(the_kernel_knows_who_calls)
 		user = 0;
 		ck_assert_int_eq(asks[i % 2](server, &user), OK);
 		ck_assert_uint_eq(user, STRANGER);
+		ck_assert(!peer_is_local_and_closed(server));
 		ck_assert_int_eq(shutdown(client, SHUT_WR), 0); /* it may wait for the answer */
 		ck_assert_int_eq(asks[i % 2](server, &user), OK);
 		ck_assert_uint_eq(user, STRANGER);
@@ -232,6 +233,7 @@ START_TEST(the_kernel_knows_who_calls)
 		user = STRANGER;
 		ck_assert_int_eq(asks[i % 2](server, &user), ERR_NOT_FOUND);
 		ck_assert_uint_eq(user, STRANGER);
+		ck_assert(peer_is_local_and_closed(server));
 		(void)close(server);
 	}
 }
