@@ -181,7 +181,8 @@ def test_a_blocked_node_gets_no_new_replicas():
         wait_leaderless(cluster, 4)
 
         def held(s):
-            return {p["id"] for p in s["partitions"] if 4 in (p["learner"], *p["followers"])}
+            return {p["id"] for p in s["partitions"]
+                    if 4 in (p["leader"], p["learner"], *p["followers"])}
         before = held(cluster.status())
         cluster.admin(1).checked("POST", "/cluster/nodes/1", {"state": "draining"})
         s = cluster.wait_until(lambda s: all(
