@@ -177,6 +177,13 @@ def test_hidden_copies_and_automatic_deletion_are_shown_and_stopped(site):
     assert jmap.call("Identity/changes", sinceState=state)["updated"] == [second, jmap.identity]
 
 
+def test_an_item_with_dot_segments_can_be_named_in_the_query(site):
+    user = site.user()
+    site.admin.checked("POST", user.page + "/app-passwords", {"name": ".."})
+    site.admin.checked("DELETE", user.page + "/app-passwords/?item=..")
+    assert user.get("/app-passwords") == {"app_passwords": []}
+
+
 @pytest.mark.slow
 def test_a_review_that_cannot_read_the_shares_says_so(site):
     user, groups = site.user(), ["%064d" % i for i in range(100)]

@@ -3,9 +3,11 @@ tests/cluster/test_damaged_start.py has the repair from other replicas."""
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -294,6 +296,17 @@ def test_it_starts_with_a_damaged_identity_unless_that_may_be_newer(node):
     write_identity(node, text[:30])
     assert_serves_everything(node)
     node.wait_log("gets a new identity")
+
+
+def test_it_replaces_a_damaged_secret_and_self_signed_certificate(node):
+    node.write_config()
+    config = Path(node.config)
+    config.write_text(re.sub("^tls:.*", "", config.read_text(), flags=re.M))
+    damaged = [Path(node.data, name) for name in ("secret", "self-signed.pem", "self-signed.key")]
+    for file in damaged:
+        file.write_text("damage")
+    assert_serves_everything(node)
+    assert b"damage" not in map(Path.read_bytes, damaged)
 
 
 def test_the_scrubber_restores_the_identity(node):

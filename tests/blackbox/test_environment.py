@@ -104,3 +104,9 @@ def test_only_a_mounted_key_may_be_readable_by_all(tmp_path, folder, mode, is_ac
     if mode == 0o644 and subprocess.run(["unshare", "--mount", "true"]).returncode == 0:
         values(run(CLUSTER | {"CLUSTER_KEY": key}, before=[
             "unshare", "--mount", "sh", "-c", 'mount --bind "$0" "$0" && exec "$@"', key]))
+
+
+def test_a_key_in_place_of_its_file_name_is_not_logged():
+    key = "5e" * 32
+    done = run(CLUSTER | {"CLUSTER_KEY": "1 " + key})
+    assert "not its content" in done.stderr and key not in done.stdout + done.stderr

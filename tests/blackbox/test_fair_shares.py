@@ -129,7 +129,7 @@ def test_jmap_checks_of_large_scripts_defer_no_delivery(site):
 
 
 @needs_worker
-@pytest.mark.slow
+@pytest.mark.ci
 def test_endless_scripts_defer_no_other_delivery(own_site):
     neighbor, *offenders = (own_site.user() for _ in range(7))
     neighbor.activate('fileinto "Trash";')
@@ -212,7 +212,7 @@ def test_stalled_logins_leave_connections_to_the_password_service(site, monkeypa
     browser(site, "198.51.100.200").login(neighbor.name)
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_a_login_overtakes_the_hashing_of_guesses(own_site):
     site = own_site
     neighbor, *guessed = (site.user() for _ in range(6))
@@ -260,7 +260,7 @@ def test_customers_traces_leave_a_turn_for_staff(site):
 
 # ---- searches
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_a_search_overtakes_those_of_busy_accounts(own_site):
     site = own_site
     neighbor, *offenders = (site.user(messages=1) for _ in range(5))

@@ -207,7 +207,7 @@ def test_a_crash_while_snapshots_are_installed_leaves_a_complete_copy(main, stan
     assert_consistent(standby.data)
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_the_copy_advances_although_no_connection_carries_the_backlog(main, standby):
     """More mail arrives before each connection than that connection will carry."""
     def find_port():

@@ -10,6 +10,17 @@ from tidemark import figures, troubles
 pytestmark = pytest.mark.tidemark_only
 
 
+def test_a_node_reports_its_min_insync_to_the_others(admin):
+    node, = admin.checked("GET", "/cluster/health")["nodes"]
+    assert node["metrics"]["tidemark_min_insync"] == {"": 1}
+
+
+def test_all_advice_can_name_its_node():
+    commands = troubles.commands_of("node", "ops/node", "")
+    for _, advice in troubles.ADVICE.values():
+        assert "{id}" not in troubles.told(advice, commands, 7)
+
+
 def test_the_checks_for_older_nodes_agree_with_the_server(tmp_path):
     server = Server(env={"RUNTIME_DIRECTORY": str(tmp_path)})
     try:

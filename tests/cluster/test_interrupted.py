@@ -281,6 +281,68 @@ def test_an_unfinished_rejoin_is_reported_and_does_not_block_the_next(tmp_path):
     assert m.read("data.removed/node").endswith("node 3\n") and "node 4" in m.read("data/node")
 
 
+# Only the etcd of the other machine, which the configuration lacks, has removed this node.
+SURVIVOR = "Node.is_removed_in = lambda _, urls, n: urls == ['https://10.0.0.3:7147'] and n == 3"
+
+
+def test_rejoin_finds_a_survivor_that_the_configuration_lacks(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**MEMBER, cluster_key="1 key\n")
+    m.is_one_of_three()
+    m.write("page", '{"nodes":[{"id":2,"state":"member","address":"10.0.0.3:1"}]}')
+    m.run("rejoin", SURVIVOR + "\nServices.end = lambda *_: remove('page')")
+    assert m.has("data.removed/node") and "node 4" in m.read("data/node")
+
+
+def test_after_two_take_overs_a_rejoin_needs_the_loss_accepted(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**MEMBER, cluster_key="1 key\n")
+    m.is_one_of_three()
+    m.write("members", members(1))
+    m.write("rows", '/tidemark/uuid/node/2 {"state":"removed","address":"10.0.0.3:1"}\n')
+    m.run("status", SURVIVOR + """
+from tidemark.node import status
+sys.exit(print(status.processes(Node(Pretended())).get("rival")))""")
+    assert m.said == "10.0.0.3\n"
+    m.run("rejoin", SURVIVOR, fails=True)
+    assert "both this machine and 10.0.0.3 have taken over" in m.said and not m.steps()
+    m.write("members", members(3))
+    m.run("rejoin --accept-loss", SURVIVOR)
+    assert m.has("data.removed/node") and "node 4" in m.read("data/node")
+
+
+def test_the_timer_ends_an_interrupted_take_over(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**MEMBER, recovering="key value\n")
+    m.is_one_of_three()
+    m.write("page", '{"node":3,"cluster":"uuid","coordinator":{"health":"well","history":"1"}}')
+    m.run("status", """
+from tidemark.node.etcd_keeping import Keeper
+sys.exit(Keeper(Pretended()).keep_once())""")
+    assert not m.has("etc/recovering") and "10.0.0.3:7147" in m.read("etc/tidemarkd.yaml")
+
+
+def test_min_insync_reaches_the_survivor_first(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**MEMBER)
+    m.write("members", members(1, 2, 3))
+    m.write("rows", "".join('/tidemark/uuid/node/%d {"address":"10.0.0.%d:1"}\n' % (n, n + 1)
+                            for n in (1, 2)))
+    m.run("status", """
+from tidemark.node import min_insync
+Etcd.answers = lambda _, member: member.host != "10.0.0.2"
+min_insync.request = lambda _, number, value: step("request", number, value)
+sys.exit(min_insync.offer(Node(Pretended()), 1))""")
+    assert m.steps()[-2:] == ["request 2 1", "request 1 1"]
+
+
+def test_in_a_container_a_command_for_systemd_does_not_ask_for_root(tmp_path):
+    m = Machine(tmp_path)
+    m.write("page", '{"orchestrated":true}')
+    m.run("restart", "os.geteuid = lambda: 10001", fails=True)
+    assert "containers.md" in m.said and "as root" not in m.said
+
+
 def test_rejoin_refuses_with_an_outdated_cluster_key(tmp_path):
     m = Machine(tmp_path)
     m.put(**MEMBER, cluster_key="1 key\n")

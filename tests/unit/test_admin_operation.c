@@ -60,6 +60,19 @@ START_TEST(no_row_hides_another)
 }
 END_TEST
 
+/* The audit log can fail after a trace is complete (AE3). */
+START_TEST(an_error_replaces_the_answer)
+{
+	struct request r = { 0 };
+
+	request_json(&r, HTTP_OK, json_pack("{s:s}", "subject", "private"));
+	request_error(&r, HTTP_SERVICE_UNAVAILABLE, "later");
+	ck_assert_int_eq(r.status, HTTP_SERVICE_UNAVAILABLE);
+	ck_assert(span_eq(buf_span(&r.answer), span_str("{\"error\":\"later\"}\n")));
+	buf_free(&r.answer);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("admin_operation");
@@ -70,6 +83,7 @@ int main(void)
 			    ADMIN_SELF + 1);
 	tcase_add_test(all, a_domain_token_stays_in_its_domain);
 	tcase_add_test(all, no_row_hides_another);
+	tcase_add_test(all, an_error_replaces_the_answer);
 	suite_add_tcase(s, all);
 	SRunner *r = srunner_create(s);
 

@@ -98,6 +98,48 @@ START_TEST(health_is_unknown_without_a_measurement)
 }
 END_TEST
 
+/* The values of nodes 1 and 2, of which 0 is that of an older release. */
+static const struct {
+	int first, second;
+	const char *warning;
+} min_insyncs[] = {
+	{ 1, 2, "node 1 has cluster.min-insync 1, but another has 2" },
+	{ 3, 2, "node 2 has cluster.min-insync 2, but another has 3" },
+	{ 2, 2, NULL },
+	{ 0, 2, NULL },
+};
+
+static json_t *report_with_min_insync(int node, int value)
+{
+	return json_pack("{s:i, s:{s:{s:{s:i}}}}", "node", node, "summary", "metrics",
+			 "tidemark_min_insync", "", value);
+}
+
+START_TEST(a_lower_min_insync_causes_a_warning)
+{
+	json_t *cluster = json_pack("{s:i}", "node", 1);
+	json_t *reports = json_pack("[o, o]", report_with_min_insync(1, min_insyncs[_i].first),
+				    report_with_min_insync(2, min_insyncs[_i].second));
+	const struct health h = {
+		.cluster = cluster,
+		.reports = reports,
+		.nodes = json_pack("[{s:i}, {s:i}]", "id", 1, "id", 2),
+		.partitions = json_array(),
+		.problems = json_array(),
+	};
+
+	ck_assert(health_check(&h));
+	ck_assert_uint_eq(json_array_size(h.problems), min_insyncs[_i].warning != NULL);
+	ck_assert_pstr_eq(json_string_value(json_object_get(json_array_get(h.problems, 0), "what")),
+			  min_insyncs[_i].warning);
+	json_decref(h.problems);
+	json_decref(h.partitions);
+	json_decref(h.nodes);
+	json_decref(reports);
+	json_decref(cluster);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("health");
@@ -108,6 +150,8 @@ int main(void)
 			    (int)G_N_ELEMENTS(cases));
 	tcase_add_loop_test(all, health_is_unknown_without_a_measurement, 0,
 			    (int)G_N_ELEMENTS(measurements));
+	tcase_add_loop_test(all, a_lower_min_insync_causes_a_warning, 0,
+			    (int)G_N_ELEMENTS(min_insyncs));
 	suite_add_tcase(s, all);
 	SRunner *r = srunner_create(s);
 
