@@ -20,6 +20,14 @@ from lib.server import Server, binary
 HERE = os.path.dirname(os.path.abspath(__file__))
 BLACKBOX = os.path.join(HERE, "blackbox")
 
+# A failed assertion in these helpers shows its values, as one in a test does.
+pytest.register_assert_rewrite(
+    "accidents", "account_commands", "checks", "large_requests", "lib.backups", "lib.cold_backups",
+    "lib.jmap_mail", "lib.jmap_mailboxes", "lib.jmap_races", "lib.jmap_sync", "lib.mailbox_model",
+    "lib.notifications", "lib.search_results", "lib.traces", "loads", "logins", "metadata_entries",
+    "node_commands", "projects", "repairs", "retention", "shared_boxes", "sieve_scripts", "sites",
+    "ximport")
+
 
 def part_of(text):
     k, n = map(int, text.split("/"))

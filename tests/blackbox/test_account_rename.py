@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib import imapc
+from lib.backups import Place, append, expunge, mails
 from lib.guard_site import HAS_SIEVE, MASTER
 from lib.imapc import Lit
 from lib.jmap_sender import Sender
@@ -14,7 +15,6 @@ from lib.mails import simple_mail
 from lib.server import ROOT
 from lib.waiting import wait_until
 from named_site import running
-from test_backup import Place, append, expunge, mails
 
 pytestmark = pytest.mark.tidemark_only
 

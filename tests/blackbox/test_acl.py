@@ -6,55 +6,10 @@ import pytest
 from lib.imapc import Client, Lit
 from lib.mails import simple_mail
 from lib.server import Server
+from shared_boxes import names, put_into, refused, text
 
 pytestmark = pytest.mark.needs("ACL")
 ALL = "lrswipkxtencda"
-
-
-class People:
-    """An owner with a mailbox Box of three messages, and a guest. `box`: its name for the guest."""
-
-    def __init__(self, connect, new_account):
-        self.owner_account, self.guest_account = new_account(), new_account()
-        self.owner = connect(self.owner_account)
-        self.guest = connect(self.guest_account)
-        self.connect = connect
-        self.box = self.name_of("Box")
-        self.owner.okay("CREATE Box")
-        for i in range(3):
-            self.append(self.owner, "Box", "mail %d" % i)
-
-    def name_of(self, mailbox):
-        return '"Other Users/%s/%s"' % (self.owner_account.name, mailbox)
-
-    def append(self, c, mailbox, subject="s", flags=""):
-        return c.cmd("APPEND %s %s" % (mailbox, flags),
-                     Lit(simple_mail(subject=subject), plus=True))
-
-    def give(self, rights, mailbox="Box", who=None):
-        self.owner.okay("SETACL %s %s %s" % (mailbox, who or self.guest_account.name,
-                                             rights or '""'))
-
-
-@pytest.fixture
-def people(connect, new_account, server):
-    p = People(connect, new_account)
-    # The owner looks at what the guest may change; whose \\Seen it is: test_seen.py.
-    p.owner.cmd("SETMETADATA Box (/shared/vendor/tidemark/seen common)")
-    yield p
-    server.admin.delete(p.owner_account.name)  # what "anyone" was given is in every other list
-
-
-def text(value):
-    return value.decode() if isinstance(value, bytes) else str(value)
-
-
-def names(c, command='LIST "" *'):
-    return sorted(text(x.values[2]) for x in c.okay(command).all("LIST"))
-
-
-def refused(r, code="NOPERM"):
-    assert r.no and r.code == code, r
 
 
 def test_capabilities(people):
@@ -327,10 +282,6 @@ def test_anyone_and_negative_rights(own_server):
     assert text(joe.okay('MYRIGHTS "%s"' % box).one("MYRIGHTS").values[1]) == "lr"
     ann.okay("SETACL Box -anyone lr")
     refused(joe.cmd('SELECT "%s"' % box), "NONEXISTENT")
-
-
-def put_into(server, account, *groups):
-    server.admin.checked("PUT", "/accounts/%s/groups" % account.name, {"groups": list(groups)})
 
 
 def test_groups(people, server, new_account):

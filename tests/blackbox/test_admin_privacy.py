@@ -7,10 +7,11 @@ from lib.imapc import Client
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from panel import Panel, Reached, token
-from test_sieve import pytestmark  # noqa: F401
+from sieve_scripts import NEEDS_SIEVE
 
 SCRIPT = 'require "reject"; if header "Subject" "reject" { reject "No"; } else { discard; }'
 ANNA = "anna@example.org"
+pytestmark = NEEDS_SIEVE
 
 
 @pytest.fixture(scope="module")

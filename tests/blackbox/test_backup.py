@@ -16,12 +16,12 @@ from types import SimpleNamespace
 import pytest
 
 from lib import imapc, moves
+from lib.backups import Place, append, expunge, mails, next_second
 from lib.imapc import Lit
-from lib.mails import simple_mail
 from lib.server import ROOT, Server, binary, with_hooks
+from lib.traces import trace
 from lib.variants import slow
 from lib.waiting import wait_until
-from test_trace import trace
 from tidemark.backup import words
 from tidemark.backup.anew import passwords_in
 from tidemark.backup.back import Known, known
@@ -39,93 +39,12 @@ pytestmark = pytest.mark.tidemark_only
 LARGE = 100 * 1024  # stands in bulk/
 
 
-class Place:
-    """A server with the account joe, and a directory for its backups."""
-
-    def __init__(self, **options):
-        self.server = Server(**options)
-        self.vault = self.server.path("backup")
-        self.server.start()
-        self.server.admin.add("joe", "secret")
-
-    def ops(self, script, *args, code=0, wait=True):
-        """What it said on stderr, and its last line."""
-        command = [os.path.join(ROOT, "ops", script), *map(str, args)]
-        admin = "127.0.0.1:%d" % self.server.ports["admin"]
-        command += ["--admin", admin, "--to" if script == "backup" else "--from", self.vault]
-        if script != "backup":
-            command += ["--server", "127.0.0.1:%d" % self.server.ports["imap"]]
-        p = subprocess.Popen(command, env=dict(os.environ, TIDEMARKD=binary()), text=True,
-                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        if not wait:
-            return p
-        out, said = p.communicate(timeout=300)
-        assert p.returncode == code, said
-        return said, json.loads(out.splitlines()[-1]) if out.startswith("{") else out
-
-    def client(self, server=None):
-        server = server or self.server
-        c = imapc.Client(server.host, server.ports["imap"])
-        c.login("joe", "secret")
-        return c
-
-    def started_with(self, data):
-        """Another server, with a data directory that was restored."""
-        other = Server()
-        os.rename(data, other.data)
-        return other.start()
-
-
 FORGETS = {"extra": "history: {days: 0}\n"}  # then undelete has to search in the backups
-
-
-@pytest.fixture(params=[{}], ids=[""])
-def place(request):
-    p = Place(**request.param)
-    yield p
-    try:
-        assert p.server.stop() == 0
-    finally:
-        p.server.remove()
 
 
 def with_and_without_history(marks=()):
     return pytest.mark.parametrize("place", [{}, pytest.param(FORGETS, marks=marks)],
                                    indirect=True, ids=["history", "search"])
-
-
-def append(c, names, folder="INBOX", flags="", size=0):
-    for name in names:
-        mail = simple_mail(subject=str(name), body="x" * size + "\r\n")
-        c.okay("APPEND %s (%s) " % (folder, flags), Lit(mail, plus=True))
-
-
-def mails(c, folder="INBOX"):
-    """{subject: (flags, date, whole text)} and how many there are."""
-    c.okay("EXAMINE", " ", imapc.quote(folder))
-    found = {}
-    items = c.okay("FETCH 1:* (FLAGS INTERNALDATE BODY.PEEK[])").by_number().values() \
-        if c.okay("SEARCH ALL").search() else []
-    for i in items:
-        text = i["BODY[]"]
-        flags = frozenset(f for f in i["FLAGS"] if f != "\\Recent")
-        found[text.split(b"Subject: ")[1].split(b"\r\n")[0].decode()] = (
-            flags, i["INTERNALDATE"], text)
-    return found, len(items)
-
-
-def expunge(c, which="1:*", folder="INBOX"):
-    c.select(folder)
-    c.okay("STORE %s +FLAGS (\\Deleted)" % which)
-    c.okay("EXPUNGE")
-
-
-def next_second():
-    """A moment that is told from those before and after it."""
-    time.sleep(1.1)
-    now = time.time()
-    time.sleep(1.1)
-    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now))
 
 
 def validity(c, folder="INBOX"):

@@ -6,9 +6,9 @@ import random
 
 import pytest
 
+from lib.backups import mails
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from test_backup import mails, place  # noqa: F401
 from tidemark.backup.vault import Vault
 
 pytestmark = pytest.mark.tidemark_only
@@ -19,7 +19,7 @@ PATTERNS = [*(pytest.param(pattern, marks=DAMAGES_A_BODY) for pattern in (BULK, 
 
 
 @pytest.fixture
-def site(place):  # noqa: F811
+def site(place):
     """Has a small and a large message in its files. Nothing repairs or reads them."""
     with place.client() as c:
         for size in (4000, 150000):

@@ -8,15 +8,13 @@ import shutil
 import pytest
 
 from lib import bitflips
+from lib.backups import SOON, Place, named, next_second, share_of
 from lib.bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_mail
 from lib.lost_bodies import scrub_now
-from test_backup import Place, next_second
-from tidemark.backup.vault import Vault
 from tidemark.backup.words import time_text
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("damages the file of a body")]
 
-SOON = "0.000001"  # days
 ITEMS = "(UID FLAGS EMAILID MODSEQ)"
 
 
@@ -52,10 +50,6 @@ def first_bulk_file(site):
     return files(site.server.data, "bulk/*.bulk")[0]
 
 
-def named(result):
-    return sorted((m["account"], m["mailbox"], m["uid"]) for m in result["missing"])
-
-
 def listing(site):
     with site.client() as c:
         return [(c.okay("EXAMINE " + folder).codes()["UIDVALIDITY"],
@@ -67,11 +61,6 @@ def assert_all_readable(site):
         assert bitflips.bodies(c) == site.mails
         c.okay("EXAMINE Work")
         assert c.okay("FETCH 1 BODY.PEEK[]").by_number()[1]["BODY[]"] == site.mails[1]
-
-
-def share_of(site):
-    share, = Vault(site.vault).shares()
-    return share
 
 
 LOST = [("joe", "INBOX", 2), ("joe", "Work", 1)]

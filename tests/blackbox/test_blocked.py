@@ -12,7 +12,7 @@ from lib.popc import Pop
 from lib.ports import free_ports
 from lib.server import Server
 from lib.waiting import wait_until
-from test_users import bearer, plain
+from logins import bearer, plain
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -1,10 +1,10 @@
 """CATENATE (RFC 4469): messages put together on the server, of literals and of what is there."""
 import pytest
 
+from binary_mail import MAIL as PARTS
 from lib.imapc import Client, Lit
 from lib.mails import simple_mail
 from lib.server import Server
-from test_binary import MAIL as PARTS
 
 pytestmark = pytest.mark.needs("CATENATE")
 

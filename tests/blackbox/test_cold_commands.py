@@ -1,7 +1,6 @@
 """`tidemark cold`, the metrics and the advice of `tidemark status`, and reloads of the stores."""
 import os
 import random
-import signal
 
 import pytest
 
@@ -9,6 +8,7 @@ from lib import imapc
 from lib.bitflips import append_all, bodies, random_mail, run_script
 from lib.cold_commands import cold, health_problems, node_reports, wait_packed
 from lib.cold_stores import S3Mock, cold_section, flipped
+from lib.packing import reload_with
 from lib.s3_signing import write_credentials
 from lib.server import Server
 from lib.waiting import wait_until
@@ -23,14 +23,6 @@ RULES = """<LifecycleConfiguration>
   <Transition><StorageClass>GLACIER</StorageClass></Transition></Rule>
 <Rule><ID>versions</ID><Status>Enabled</Status><NoncurrentVersionExpiration><NoncurrentDays>9
   </NoncurrentDays></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>"""
-
-
-def reload_with(server, section):
-    server.extra = "partitions: 2\n" + section
-    server.write_config()
-    server.logs.clear()
-    server.signal(signal.SIGHUP)
-    server.wait_log('msg="reloaded"')
 
 
 @pytest.fixture

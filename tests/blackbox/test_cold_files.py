@@ -7,9 +7,9 @@ import pytest
 
 from lib.bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, files, random_mail
 from lib.cold_stores import cold_section, file_store
+from lib.erasure import erase, log_in, restart
 from lib.server import Server, with_hooks
 from lib.waiting import wait_until
-from test_erasure import erase, log_in, restart
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -7,17 +7,16 @@ import subprocess
 import pytest
 
 from lib import imapc
+from lib.backups import Place
 from lib.bitflips import SMALL, append_all, bodies, random_mail, run_script
+from lib.cold_backups import (add_mail, mails_at, ops, options_for,
+                              wait_packed as wait_messages_packed)
 from lib.cold_commands import cold, health_problems, node_reports, wait_packed
 from lib.cold_stores import S3Mock, cold_section, file_store, identities, pack_objects
-from lib.packing import DAILY, FAST, HEARTBEAT_BYTES, Node, packs, reasons, total, wait_rounds
+from lib.packing import (DAILY, FAST, HEARTBEAT_BYTES, Node, packs, reasons, reload_with,
+                         store_mails, total, wait_rounds)
 from lib.server import Server, binary
 from lib.waiting import wait_until
-from test_backup import Place
-from test_cold_backup import (add_mail, mails_at, ops, options_for,
-                              wait_packed as wait_messages_packed)
-from test_cold_commands import reload_with
-from test_packing import store_mails
 
 pytestmark = pytest.mark.tidemark_only
 

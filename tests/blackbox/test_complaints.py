@@ -14,10 +14,10 @@ from lib.managesievec import WORKER, needs_worker
 from lib.popc import Pop
 from lib.server import ROOT, with_hooks
 from lib.smtp_relay import Relay
+from lib.traces import deliver, mails, program, trace
 from lib.waiting import wait_until
-from test_keeping import fill, is_emptied, logged_in
-from test_reused_names import activate
-from test_trace import deliver, mails, program, trace
+from retention import fill, is_emptied, logged_in
+from sieve_scripts import activate
 
 pytestmark = pytest.mark.tidemark_only
 

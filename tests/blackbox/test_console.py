@@ -12,10 +12,11 @@ from urllib.parse import quote
 
 import pytest
 
+from console_users import console, signed_in, tool, with_role
 from guard_admin import ROUTES, method_and_path
 from lib import imapc
 from lib.consolec import Console
-from lib.guard_site import BLOCK, DOMAIN, MASTER, OTHER_CUSTOMER, Site
+from lib.guard_site import BLOCK, DOMAIN, MASTER, OTHER_CUSTOMER
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.ports import free_ports
@@ -30,33 +31,6 @@ pytestmark = pytest.mark.tidemark_only
 
 PROXIED = {"Host": "console.example.org", "X_Forwarded_For": "203.0.113.9, 192.0.2.7",
            "X_Forwarded_Proto": "https", "Origin": "https://console.example.org"}
-
-
-@pytest.fixture(scope="module")
-def site():
-    site = Site()
-    yield site
-    site.close()
-
-
-def console(site, **headers):
-    return Console(site.server.ports["console"], **headers)
-
-
-def with_role(site, role):
-    user = site.user()
-    user.put("/role", {"role": role})
-    return user
-
-
-def signed_in(site, role):
-    return console(site).login(with_role(site, role).name)
-
-
-def tool(site, *arguments, **options):
-    return subprocess.run([os.path.join(ROOT, "ops", arguments[0]), *arguments[1:], "--admin",
-                           "127.0.0.1:%d" % site.server.ports["admin"]],
-                          capture_output=True, text=True, **options)
 
 
 def deliver(site, user, subject):

@@ -7,11 +7,11 @@ from urllib.parse import quote
 
 import pytest
 
+from console_users import console, signed_in, tool
 from lib.guard_site import DOMAIN, HAS_SIEVE, OTHER_CUSTOMER, Site
 from lib.mails import simple_mail
+from lib.traces import deliver, mails, program
 from lib.waiting import wait_until
-from test_console import console, signed_in, tool
-from test_trace import deliver, mails, program
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -3,59 +3,12 @@ import random
 
 import pytest
 
-from lib.imapc import Lit, parse_set
+from lib.imapc import Lit
 from lib.mails import simple_mail
+from lib.search_results import Result
 from lib.variants import slow
 
 pytestmark = pytest.mark.needs("CONTEXT=SEARCH", "CONTEXT=SORT")
-
-
-class Result:
-    """A result as a client keeps it: from the first answer on by ADDTO and REMOVEFROM alone."""
-
-    def __init__(self, c, command, r=None):
-        """`command` has %s for the options."""
-        self.command, self.uid = command, command.startswith("UID")
-        r = r or c.okay(command % "UPDATE ALL")
-        self.tag = r.tagged.kind
-        self.numbers = parse_set(r.esearch()[2].get("ALL", "")) if r.esearch()[2] else []
-        self.changes = 0
-
-    def hear(self, untagged):
-        for u in untagged:
-            if u.name == "ESEARCH" and u.values[0][1].decode() == self.tag:
-                self.change(u.values[1:])
-            elif u.name == "EXPUNGE" and not self.uid:
-                assert u.number not in self.numbers, "REMOVEFROM comes before the EXPUNGE"
-                self.numbers = [n - (n > u.number) for n in self.numbers]
-
-    def change(self, values):
-        assert (str(values[0]) == "UID") == self.uid
-        values = values[self.uid:]
-        for what, pairs in zip(values[::2], values[1::2]):
-            self.changes += 1
-            for at, numbers in zip(pairs[::2], pairs[1::2]):
-                getattr(self, str(what).lower())(int(at), parse_set(numbers))
-
-    def addto(self, at, numbers):
-        assert not set(numbers) & set(self.numbers)
-        if at == 0:
-            self.numbers = sorted(self.numbers + numbers)
-        else:
-            assert at <= len(self.numbers) + 1
-            self.numbers[at - 1:at - 1] = numbers
-
-    def removefrom(self, at, numbers):
-        if at == 0:
-            assert set(numbers) <= set(self.numbers)
-            self.numbers = [n for n in self.numbers if n not in numbers]
-        else:
-            assert self.numbers[at - 1:at - 1 + len(numbers)] == numbers
-            del self.numbers[at - 1:at - 1 + len(numbers)]
-
-    def fresh(self, c):
-        got = c.okay(self.command % "ALL").esearch()[2]
-        return parse_set(got["ALL"]) if "ALL" in got else []
 
 
 def test_new_mail_comes_after_exists(pair):

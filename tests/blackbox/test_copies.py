@@ -5,7 +5,7 @@ import pytest
 
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from test_acl import People, refused
+from shared_boxes import People, refused
 
 pytestmark = pytest.mark.needs("ACL")
 FACTS = "UID FETCH %s (FLAGS INTERNALDATE EMAILID THREADID SAVEDATE RFC822.SIZE BODY.PEEK[])"

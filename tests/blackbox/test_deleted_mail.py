@@ -11,7 +11,7 @@ from lib.mails import simple_mail
 from lib.popc import Pop
 from lib.server import ROOT, Server, binary, with_hooks
 from lib.waiting import wait_until
-from test_acl import names
+from shared_boxes import names
 
 pytestmark = pytest.mark.tidemark_only
 FOLDER = '"Deleted mail"'

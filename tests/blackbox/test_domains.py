@@ -16,7 +16,7 @@ from lib.server import ROOT, Server
 from lib.smtp_relay import Relay
 from lib.waiting import wait_until
 from panel import Panel, Reached, faults, token
-from test_sieve import Filtered, codes
+from sieve_scripts import Filtered, codes
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -1,7 +1,6 @@
 """A deleted account is in no file of the node, and in no new backup, after the deadline or after
 `tidemark account erase`."""
 import fcntl
-import json
 import os
 import signal
 import subprocess
@@ -12,14 +11,14 @@ import pytest
 
 from lib import imapc, jmapc
 from lib.cold_stores import await_packing
-from lib.erasure import (DAY, Clock, append, bodies, fill_account, find, is_erased, marker, message,
-                         places, run_erase)
+from lib.erasure import (DAY, Clock, append, back_up, bodies, erase, fill_account, find, is_erased,
+                         log_in, marker, message, places, restart, run_erase)
+from lib.jmap_mail import Mail
 from lib.lmtpc import Lmtp
 from lib.managesievec import Sieve
 from lib.ports import free_ports
 from lib.server import ROOT, binary, with_hooks
 from lib.waiting import wait_until
-from test_jmap_mail import Mail
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -43,42 +42,8 @@ def node(request, tmp_path):
         s.remove()
 
 
-def log_in(node, name, create=True):
-    if create:
-        node.admin.add(name, "pw")
-    c = imapc.Client(node.host, node.ports["imap"])
-    c.login(name, "pw")
-    return c
-
-
-def restart(node):
-    """A clean stop also writes all rows and words to their files."""
-    assert node.stop() == 0
-    node.start()
-
-
 def wait_for_index(node, messages):
     wait_until(lambda: node.admin.metrics()["tidemark_search_index_messages"] >= messages, step=0.1)
-
-
-def back_up(node, vault):
-    """Returns the contents of the new backup's files, in a folder."""
-    subprocess.run([os.path.join(ROOT, "ops", "backup"), "--to", vault, "--admin",
-                    "127.0.0.1:%d" % node.ports["admin"]], check=True, capture_output=True,
-                   env=dict(os.environ, TIDEMARKD=binary()))
-    share, = vault.glob("node*")
-    run = max((share / "runs").iterdir())
-    folder = vault.with_name(run.stem)
-    folder.mkdir()
-    for name, (file, *_) in json.loads(run.read_text())["files"].items():
-        os.link(share / "files" / file[:2] / file, folder / name.replace("/", "-"))
-    return folder
-
-
-def erase(node, name, *options):
-    done = run_erase(node.admin, name, *options)
-    assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["done"] == "erased"
 
 
 def test_the_deadline_holds_on_an_idle_node(node, tmp_path):

@@ -2,9 +2,8 @@
 partitions."""
 import pytest
 
-from lib.erasure import append, find, marker, message
+from lib.erasure import append, back_up, erase, find, log_in, marker, message, restart
 from lib.server import Server
-from test_erasure import back_up, erase, log_in, restart
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -23,8 +23,8 @@ from lib.managesievec import Sieve, literal, needs_worker
 from lib.push_service import Device, PushService
 from lib.variants import slow
 from lib.waiting import wait_until
+from sieve_scripts import Scripts
 from stopped_threads import stopped_threads
-from test_jmap_sieve import Scripts
 
 pytestmark = pytest.mark.tidemark_only
 

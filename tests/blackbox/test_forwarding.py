@@ -5,8 +5,9 @@ import time
 
 import pytest
 
-import test_trace
-from lib import imapc
+from console_users import console, signed_in, tool
+from lib import imapc, traces
+from lib.backups import Place
 from lib.consolec import Console
 from lib.guard_site import BLOCK, HAS_SIEVE, NUMBERS
 from lib.lmtpc import Lmtp
@@ -15,8 +16,6 @@ from lib.mtas import Postfix, replaced
 from lib.ports import free_ports
 from lib.server import Server, binary
 from lib.waiting import wait_until
-from test_backup import Place
-from test_console import console, signed_in, site, tool  # noqa: F401
 from tidemark.configuration import Configuration
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")]
@@ -25,7 +24,7 @@ FAR, OTHER, SENDER = "far@outside.example", "other@outside.example", "ann@exampl
 
 
 @pytest.fixture
-def user(site):  # noqa: F811
+def user(site):
     site.relay.reset()
     return site.user()
 
@@ -227,8 +226,8 @@ def test_before_an_upgrade_is_finalized():
         s.admin.add("joe", "pw")
         assert s.admin.request("PUT", "/accounts/joe/forwarding", {"to": [FAR]})[0] == 409
         assert "finalized" in s.admin.checked("GET", "/accounts/joe/forwarding")["why"]
-        test_trace.deliver(s, "joe", simple_mail())
-        mail, = test_trace.mails(s, "joe", "--search", "test ann")
+        traces.deliver(s, "joe", simple_mail())
+        mail, = traces.mails(s, "joe", "--search", "test ann")
         assert "from_name" not in mail
     finally:
         assert s.stop() == 0

@@ -12,14 +12,13 @@ import threading
 
 import pytest
 
+from large_requests import (MESSAGE, MIB, REFUSALS, Login, charged, imap, multipart, running, send,
+                            status_of)
 from lib.imapc import Lit
+from lib.jmap_mail import Mail, path_of
 from lib.jmapc import CORE, MAIL, serve
 from lib.server import is_sanitized, with_hooks
 from lib.waiting import wait_until
-from test_jmap_bounds import MIB, multipart, send, status_of
-from test_jmap_mail import Mail
-from test_jmap_uploads import Login, charged, path_of, running
-from test_memory_budget import MESSAGE, REFUSALS, imap
 
 pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only]
 

@@ -3,13 +3,13 @@ import pytest
 
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from test_acl import people, refused  # noqa: F401
+from shared_boxes import refused
 
 pytestmark = pytest.mark.tidemark_only
 
 
 @pytest.fixture
-def p(people):  # noqa: F811
+def p(people):
     return people
 
 

@@ -13,9 +13,8 @@ from lib.jmap_sender import Sender, serve_sending
 from lib.popc import Pop
 from lib.server import ROOT, Server, binary
 from lib.smtp_relay import Relay
+from logins import deliver, ended, plain, scram, start
 from panel import Panel, Reached, token
-from test_mail_names import scram, start
-from test_users import deliver, ended, plain
 
 pytestmark = pytest.mark.tidemark_only
 

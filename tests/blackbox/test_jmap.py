@@ -7,10 +7,9 @@ from http.client import IncompleteRead
 
 import pytest
 
+from account_commands import Person, ops_account
 from lib.jmapc import CORE, Jmap, jmap_server, say, serve  # noqa: F401
 from lib.waiting import wait_until
-from test_account_show import Person
-from test_quota import ops_account
 
 pytestmark = pytest.mark.tidemark_only
 

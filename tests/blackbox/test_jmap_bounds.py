@@ -1,44 +1,20 @@
 """The memory and the work of a JMAP request are bounded, and large mail still works."""
 import itertools
 import json
-import socket
 
 import pytest
 
-from lib.jmapc import CORE, MAIL, TIMEOUT, Jmap, jmap_server  # noqa: F401
+from large_requests import MIB, multipart, send, status_of
+from lib.jmap_mail import append, wire
+from lib.jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
 from lib.waiting import wait_until
-from test_jmap_mail import Mail, append, wire
 
 pytestmark = pytest.mark.tidemark_only
-
-MIB = 1024 * 1024
 
 
 @pytest.fixture
 def server(jmap_server):  # noqa: F811
     return jmap_server
-
-
-@pytest.fixture
-def mail(server, account):
-    m = Mail(server, account)
-    yield m
-    m.http.close()
-
-
-def send(server, mail, line, *fields, body=b""):
-    """Sends a request on a new connection that has a small receive buffer."""
-    s = socket.socket()
-    s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
-    s.settimeout(TIMEOUT)
-    s.connect((server.host, server.ports["jmap"]))
-    s.sendall("\r\n".join([line + " HTTP/1.1", "Host: x", *fields, "Authorization: " +
-                           mail.http.headers["Authorization"], "", ""]).encode() + body)
-    return s
-
-
-def status_of(s):
-    return int(s.recv(12, socket.MSG_WAITALL)[9:])
 
 
 def test_an_oversized_upload_is_refused_before_its_body(server, mail):
@@ -63,11 +39,6 @@ def test_references_are_charged_for_the_values_that_they_traverse(mail):
     assert resolve(10) == {str(i): [] for i in range(10)}
     error = resolve(10000)
     assert error.get("type") == "invalidResultReference" and "too much" in error["description"]
-
-
-def multipart(parts):
-    return (b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" +
-            b"".join(b"--b\r\n" + part + b"\r\n" for part in parts) + b"--b--\r\n")
 
 
 def test_a_response_of_too_many_header_fields_is_refused(mail, connect, account):

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
+from lib.jmap_mail import Mail, append, draft, letter
 from lib.jmapc import CORE, MAIL, jmap_server  # noqa: F401
-from test_jmap_mail import Mail, append, letter
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -15,18 +15,6 @@ pytestmark = pytest.mark.tidemark_only
 @pytest.fixture
 def server(jmap_server):  # noqa: F811
     return jmap_server
-
-
-@pytest.fixture
-def mail(server, account):
-    m = Mail(server, account)
-    yield m
-    m.http.close()
-
-
-@pytest.fixture
-def inbox(mail):
-    return {mail.mailboxes()["Inbox"]["id"]: True}
 
 
 def request_bytes(mail, path, body, type="application/json"):
@@ -46,11 +34,6 @@ def say_and_go(server, data, seconds):
     with socket.create_connection((server.host, server.ports["jmap"]), timeout=30) as s:
         s.sendall(data)
         time.sleep(seconds)
-
-
-def draft(inbox, **fields):
-    return {"mailboxIds": inbox, "bodyValues": {"t": {"value": "x"}},
-            "textBody": [{"partId": "t"}], **fields}
 
 
 # --- clients that hang up

@@ -1,13 +1,12 @@
 """What JMAP tells of mail (RFC 8621), beside what IMAP says of the same."""
-import json
 from concurrent.futures import ThreadPoolExecutor
 from email import message_from_bytes, policy
-from email.message import EmailMessage
 
 import pytest
 
 from lib.imapc import Lit
-from lib.jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
+from lib.jmap_mail import Mail, append, letter, wire
+from lib.jmapc import CORE, MAIL, jmap_server  # noqa: F401
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -15,73 +14,6 @@ pytestmark = pytest.mark.tidemark_only
 @pytest.fixture
 def server(jmap_server):  # noqa: F811
     return jmap_server
-
-
-class Mail:
-    """An account as a JMAP program sees it."""
-    using = (CORE, MAIL)
-
-    def __init__(self, server, account):
-        self.http = Jmap(server, account.name, account.password)
-        self.id = self.http.session()["primaryAccounts"][MAIL]
-
-    def call(self, name, **arguments):
-        (said, answer, _), = self.http.call([name, {"accountId": self.id, **arguments}],
-                                            using=self.using)
-        assert said == name, answer
-        return answer
-
-    def refused(self, name, **arguments):
-        (said, answer, _), = self.http.call([name, {"accountId": self.id, **arguments}],
-                                            using=self.using)
-        assert said == "error"
-        return answer["type"]
-
-    def find(self, **filter):
-        return self.call("Email/query", filter=filter)["ids"]
-
-    def get(self, ids, *properties, **arguments):
-        r = self.call("Email/get", ids=ids, properties=properties, **arguments)
-        assert not r["notFound"]
-        return r["list"]
-
-    def mailboxes(self):
-        return {m["name"]: m for m in self.call("Mailbox/get")["list"]}
-
-    def upload(self, data, type="application/octet-stream"):
-        status, _, body = self.http.request("POST", "/jmap/upload/" + self.id, data,
-                                            **{"Content-Type": type})
-        assert status in (200, 201), body  # 200: jmap.client-workarounds
-        return json.loads(body)
-
-    def download(self, blob):
-        status, _, data = self.http.request("GET", "/jmap/download/%s/%s/file" % (self.id, blob))
-        assert status == 200
-        return data
-
-
-@pytest.fixture
-def mail(server, account):
-    m = Mail(server, account)
-    yield m
-    m.http.close()
-
-
-def letter(subject="Hello", text="Good morning.", **fields):
-    m = EmailMessage()
-    m["Subject"] = subject
-    for name, value in fields.items():
-        m[name.replace("_", "-")] = value
-    m.set_content(text)
-    return m
-
-
-def wire(m):
-    return Lit(m if isinstance(m, bytes) else bytes(m).replace(b"\n", b"\r\n"), plus=True)
-
-
-def append(c, m, where="INBOX", flags="()"):
-    c.okay("APPEND %s %s " % (where, flags), wire(m))
 
 
 def parts(part):

@@ -4,47 +4,27 @@ import random
 import pytest
 
 from lib.imapc import Client
+from lib.jmap_mail import Mail, append, letter
+from lib.jmap_mailboxes import make, paths, succeed
+from lib.jmap_sharing import ALL
+from lib.jmap_sync import state_of
 from lib.jmapc import jmap_server, serve  # noqa: F401
 from lib.waiting import wait_until
-from test_acl import names
-from test_jmap_changes import state_of
-from test_jmap_mail import Mail, append, letter, mail, server  # noqa: F401
-from test_jmap_shared import ALL, team  # noqa: F401
+from shared_boxes import names
 
 pytestmark = pytest.mark.tidemark_only
 
 
-def make(who, *paths):
-    """Creates the mailboxes, parents first, and returns their ids by path."""
-    ids = {}
-    for path in paths:
-        parent, _, name = path.rpartition("/")
-        ids[path] = who.call("Mailbox/set", create={"a": {
-            "name": name, "parentId": ids.get(parent)}})["created"]["a"]["id"]
-    return ids
-
-
-def paths(who):
-    """Returns the path of each mailbox by its id, except for the Inbox."""
-    boxes = {m["id"]: m for m in who.call("Mailbox/get")["list"]}
-
-    def path(m):
-        return path(boxes[m["parentId"]]) + "/" + m["name"] if m["parentId"] else m["name"]
-    return {i: path(m) for i, m in boxes.items() if m["role"] != "inbox"}
-
-
-def succeed(who, **arguments):
-    r = who.call("Mailbox/set", **arguments)
-    assert (r["notCreated"], r["notUpdated"], r["notDestroyed"]) == (None, None, None)
-    assert r["newState"] == state_of(who)
-    return r
+@pytest.fixture
+def server(jmap_server):  # noqa: F811
+    return jmap_server
 
 
 def uidvalidity(c, name):
     return c.okay("STATUS %s (UIDVALIDITY)" % name).all("STATUS")[0].values[1][1]
 
 
-def test_two_mailboxes_swap_their_names(mail, c):  # noqa: F811
+def test_two_mailboxes_swap_their_names(mail, c):
     ids = make(mail, "A", "B", "A/x", "B/x", "B/y")
     append(c, letter(), "A")
     c.okay("UNSUBSCRIBE B")
@@ -61,7 +41,7 @@ def test_two_mailboxes_swap_their_names(mail, c):  # noqa: F811
         ids["A"]: {"name": "A"}, ids["B"]: {"name": "B"}}) == "stateMismatch"
 
 
-def test_a_new_mailbox_takes_the_name_role_and_child_of_a_destroyed_one(mail, c):  # noqa: F811
+def test_a_new_mailbox_takes_the_name_role_and_child_of_a_destroyed_one(mail, c):
     ids = make(mail, "Trash", "Trash/child")
     append(c, letter(), "Trash")
     r = succeed(mail, create={"new": {"name": "Trash", "role": "trash", "sortOrder": 4}},
@@ -74,7 +54,7 @@ def test_a_new_mailbox_takes_the_name_role_and_child_of_a_destroyed_one(mail, c)
     assert ids["Trash/child"] in mail.call("Mailbox/changes", sinceState=r["oldState"])["updated"]
 
 
-def test_parent_and_child_swap_places_and_roles(mail):  # noqa: F811
+def test_parent_and_child_swap_places_and_roles(mail):
     a, b, _ = make(mail, "a", "a/b", "a/b/c").values()
     succeed(mail, update={a: {"role": "sent"}, b: {"role": "junk"}})
     succeed(mail, update={a: {"parentId": b, "role": "junk"},
@@ -83,7 +63,7 @@ def test_parent_and_child_swap_places_and_roles(mail):  # noqa: F811
     assert [mail.mailboxes()[name]["role"] for name in "ab"] == ["junk", "sent"]
 
 
-def test_an_invalid_final_state_is_processed_one_by_one(mail):  # noqa: F811
+def test_an_invalid_final_state_is_processed_one_by_one(mail):
     a, b, c = make(mail, "a", "b", "c").values()
     r = mail.call("Mailbox/set", update={a: {"name": "d"}, b: {"name": "d"}})
     assert list(r["updated"]) == [a] and r["notUpdated"][b]["existingId"] == a
@@ -97,7 +77,7 @@ def test_an_invalid_final_state_is_processed_one_by_one(mail):  # noqa: F811
     assert sorted(paths(mail).values()) == ["b", "b/n", "c", "c/d"]
 
 
-def test_the_final_state_counts_for_the_quota(server, account, mail):  # noqa: F811
+def test_the_final_state_counts_for_the_quota(server, account, mail):
     a, = make(mail, "a").values()
     server.admin.checked("PUT", "/accounts/%s/quota" % account.name, {"mailboxes": 2})
     succeed(mail, create={"b": {"name": "b"}}, destroy=[a])
@@ -105,7 +85,7 @@ def test_the_final_state_counts_for_the_quota(server, account, mail):  # noqa: F
     assert [e["type"] for e in r["notCreated"].values()] == ["overQuota"] * 2
 
 
-def test_the_mail_of_replaced_mailboxes_stays_recoverable(server, account, mail, c):  # noqa: F811
+def test_the_mail_of_replaced_mailboxes_stays_recoverable(server, account, mail, c):
     server.admin.checked("PUT", "/accounts/%s/keep-deleted" % account.name, {"days": 3})
     wait_until(lambda: "Deleted mail" in names(c, 'LIST "" *'))
     ids = make(mail, "X", "Y")
@@ -116,7 +96,7 @@ def test_the_mail_of_replaced_mailboxes_stays_recoverable(server, account, mail,
     assert c.okay('STATUS "Deleted mail" (MESSAGES)').all("STATUS")[0].values[1][1] == 3
 
 
-def test_a_guest_swaps_names_only_with_the_rights(team):  # noqa: F811
+def test_a_guest_swaps_names_only_with_the_rights(team):
     shared = team.share(ALL, "Box", "Box/a", "Box/b", "Box/c", "Box/d")
     a, b, c, d = map(team.id_of, "abcd")
     team.guest.okay("SUBSCRIBE " + team.name_of("Box/a"))
@@ -133,7 +113,7 @@ def test_a_guest_swaps_names_only_with_the_rights(team):  # noqa: F811
         team.give(ALL, mailbox)
 
 
-def test_the_role_important(mail, c):  # noqa: F811
+def test_the_role_important(mail, c):
     box = succeed(mail, create={"a": {"name": "VIP", "role": "important"}})["created"]["a"]["id"]
     assert mail.call("Mailbox/query", filter={"role": "important"})["ids"] == [box]
     assert "\\Important" in str(c.okay('LIST (SPECIAL-USE) "" *').all("LIST")[0].values[0])
@@ -143,7 +123,7 @@ def test_the_role_important(mail, c):  # noqa: F811
     assert mail.mailboxes()["Other"]["role"] == "important"
 
 
-def test_imap_sessions_see_a_swap(mail, c, connect, account):  # noqa: F811
+def test_imap_sessions_see_a_swap(mail, c, connect, account):
     a, b = make(mail, "A", "B").values()
     append(c, letter(), "B")
     c.select("B")
@@ -155,7 +135,7 @@ def test_imap_sessions_see_a_swap(mail, c, connect, account):  # noqa: F811
 
 
 @pytest.mark.slow
-def test_a_thousand_mailboxes_rotate_their_names(mail):  # noqa: F811
+def test_a_thousand_mailboxes_rotate_their_names(mail):
     def name(i):
         return "%04d" % (i % 1000) + "x" * 200
     made = succeed(mail, create={str(i): {"name": name(i)} for i in range(1000)})["created"]

@@ -4,14 +4,20 @@ from email import message_from_bytes, policy
 
 import pytest
 
+from lib.jmap_mail import draft
 from lib.jmapc import jmap_server  # noqa: F401
-from test_jmap_faults import draft, inbox, mail, pytestmark, server  # noqa: F401
 
 LETTER = b"Received: by a; 1 Jan 2001 00:00:00 +0000\r\nSubject: old\r\n\r\nText.\r\n"
+pytestmark = pytest.mark.tidemark_only
 
 
 @pytest.fixture
-def make(mail, inbox):  # noqa: F811
+def server(jmap_server):  # noqa: F811
+    return jmap_server
+
+
+@pytest.fixture
+def make(mail, inbox):
     """The bytes of a new mail and what Email/get says of it, or the SetError."""
     def run(*properties, **fields):
         r = mail.call("Email/set", create={"d": draft(inbox, **fields)})
@@ -24,7 +30,7 @@ def make(mail, inbox):  # noqa: F811
 
 
 @pytest.fixture
-def blob(mail):  # noqa: F811
+def blob(mail):
     return mail.upload(b"file")["blobId"]
 
 
@@ -93,7 +99,7 @@ def test_files_and_pictures_are_where_programs_look_for_them(make, blob):
     assert [a["type"] for a in made["attachments"]] == ["image/png", "text/plain"]
 
 
-def test_a_forwarded_mail_does_not_date_the_new_one(make, mail):  # noqa: F811
+def test_a_forwarded_mail_does_not_date_the_new_one(make, mail):
     old = {"blobId": mail.upload(LETTER)["blobId"], "type": "message/rfc822"}
     assert make("receivedAt", attachments=[old])["receivedAt"] > "2020"
 
@@ -102,7 +108,7 @@ def test_a_message_id_names_the_domain_of_the_account(make):
     assert parsed(make())["Message-ID"].endswith("@%s>" % socket.gethostname())
 
 
-def test_what_is_imported(mail, inbox):  # noqa: F811
+def test_what_is_imported(mail, inbox):
     def bring(data, **more):
         r = mail.call("Email/import", emails={"k": {
             "blobId": mail.upload(data)["blobId"], "mailboxIds": inbox, **more}})

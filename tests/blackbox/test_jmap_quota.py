@@ -2,8 +2,8 @@
 import pytest
 
 from lib.imapc import Lit
+from lib.jmap_mail import Mail
 from lib.jmapc import CORE, MAIL, jmap_server  # noqa: F401
-from test_jmap_mail import Mail
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -1,16 +1,12 @@
 """Two clients change one Email at the same moment: the outcome is that of one after the other."""
-import threading
-from concurrent.futures import ThreadPoolExecutor
-
 import pytest
 
+from lib.jmap_mail import Mail, wire
+from lib.jmap_races import MAILS, all_keywords, race, updater
+from lib.jmap_sharing import Shared
 from lib.jmapc import jmap_server  # noqa: F401
-from test_jmap_mail import Mail, wire
-from test_jmap_shared import Shared
 
 pytestmark = pytest.mark.tidemark_only
-
-MAILS = 40
 
 
 @pytest.fixture
@@ -28,27 +24,6 @@ def programs(server, account, c):
     yield both
     for m in both:
         m.http.close()
-
-
-def race(c, *clients):
-    """Each is called with (UID, id) of each mail, at the same moment as the others."""
-    mails = [(uid, str(items["EMAILID"][0]))
-             for uid, items in c.okay("UID FETCH 1:* EMAILID").by_uid().items()]
-    start = threading.Barrier(len(clients))
-
-    def run(client):
-        for mail in mails:
-            try:
-                start.wait(30)
-                client(*mail)
-            except threading.BrokenBarrierError:
-                return  # the other one says why
-            except BaseException:
-                start.abort()
-                raise
-    with ThreadPoolExecutor(len(clients)) as pool:
-        list(pool.map(run, clients))
-    assert not start.broken
 
 
 def test_two_moves_lose_no_mail(programs, c):
@@ -96,16 +71,6 @@ def test_a_hidden_mail_is_not_changed(programs, c):
             changes = mail.call("Email/changes", sinceState=r["oldState"])
             assert id in changes["updated"] + changes["destroyed"]
     race(c, hide, mark)
-
-
-def updater(mail, patch):
-    def update(_, id):
-        assert mail.call("Email/set", update={id: patch})["updated"]
-    return update
-
-
-def all_keywords(mail):
-    return {frozenset(e["keywords"]) for e in mail.get(mail.find(), "keywords")}
 
 
 def test_one_of_two_sets_of_keywords_remains(programs, c):

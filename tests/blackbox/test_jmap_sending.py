@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.imapc import Client
-from lib.jmap_sender import SUBMISSION, Sender, envelope, new_sender, serve_sending
+from lib.jmap_sender import SUBMISSION, Sender, begin_sending, envelope, new_sender, serve_sending
 from lib.jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
 from lib.smtp_relay import Relay
 from lib.waiting import wait_until
@@ -457,15 +457,6 @@ def test_a_node_that_dies_or_stops_while_a_mail_leaves(relay):
     finally:
         s.stop()
         s.remove()
-
-
-def begin_sending(who, wish, **more):
-    """The connection, whose answer is not read."""
-    c = Jmap(who.server, who.name, who.password)
-    c.http.request("POST", "/jmap/api", json.dumps({"using": who.using, "methodCalls": [[
-        "EmailSubmission/set", {"accountId": who.id, "create": {"k": wish}, **more}, "0"]]}),
-        {**c.headers, "Content-Type": "application/json"})
-    return c.http.sock
 
 
 def test_a_client_that_lost_its_answer_does_not_send_twice(joe, relay):

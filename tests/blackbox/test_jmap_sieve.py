@@ -5,15 +5,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib import jmapc
-from lib.jmapc import CORE, MAIL
 from lib.lmtpc import Lmtp
 from lib.managesievec import Sieve
 from lib.ports import free_ports
-from test_jmap_mail import Mail
+from sieve_scripts import SIEVE, Scripts
 
 pytestmark = pytest.mark.tidemark_only
 
-SIEVE = "urn:ietf:params:jmap:sieve"
 FLAG = b'require "imap4flags";\r\naddflag "filtered";\r\n'
 
 
@@ -25,23 +23,6 @@ def server():
     yield s.start()
     assert s.stop() == 0
     s.remove()
-
-
-class Scripts(Mail):
-    using = (CORE, MAIL, SIEVE)
-
-    def blob(self, text=b"keep;"):
-        return self.upload(text, "application/sieve")["blobId"]
-
-    def set(self, **arguments):
-        return self.call("SieveScript/set", **arguments)
-
-    def add(self, name, text=b"keep;", **more):
-        r = self.set(create={"a": {"name": name, "blobId": self.blob(text)}}, **more)
-        return r["created"]["a"]["id"] if r["created"] else r["notCreated"]["a"]
-
-    def all(self):
-        return {s["name"]: s for s in self.call("SieveScript/get")["list"]}
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import urllib.parse
 
 import pytest
 
-from lib.jmapc import Jmap, jmap_server  # noqa: F401
+from lib.jmapc import Events, Jmap, jmap_server  # noqa: F401
 from lib.mails import simple_mail
 from lib.waiting import wait_until
 
@@ -120,24 +120,6 @@ def test_ranges(program, c, fill):
     assert d.get(blob, Range="bytes=0-1", **{"If-Range": headers["ETag"]})[0] == 206
     assert d.get(blob, Range="bytes=0-1", **{"If-Range": '"another"'})[0] == 200
     assert d.get(blob + "-9", Range="bytes=0-1")[0] == 404
-
-
-class Events:
-    """An endless answer; each event is a dict of its fields."""
-
-    def __init__(self, program, types="*", after="no", last=None):
-        headers = dict(program.headers, **({"Last-Event-ID": last} if last else {}))
-        program.http.request("GET", "/jmap/events?types=%s&closeafter=%s&ping=30"
-                             % (types, after), headers=headers)
-        self.answer = program.http.getresponse()
-        assert self.answer.status == 200
-
-    def next(self):
-        fields = {}
-        while line := self.answer.readline().decode().rstrip("\n"):
-            name, _, value = line.partition(": ")
-            fields[name] = value
-        return fields
 
 
 def test_events_tell_each_new_state(program, server, account, c, fill):

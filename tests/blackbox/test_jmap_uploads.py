@@ -9,52 +9,29 @@ from email import message_from_bytes, policy
 
 import pytest
 
+from large_requests import MIB, Login, charged, running, send, status_of
+from lib.jmap_mail import Mail, exists, path_of
 from lib.jmapc import CORE, jmap_server, serve  # noqa: F401
 from lib.waiting import wait_until
-from test_jmap_bounds import MIB, mail, pytestmark, send, server, status_of  # noqa: F401
-from test_jmap_mail import Mail
 
 CHUNK = 128 * 1024
+pytestmark = pytest.mark.tidemark_only
 
 
-class Login:
-    def __init__(self, node, name):
-        self.name, self.password = name, "secret"
-        node.admin.add(name, self.password)
-
-
-@contextlib.contextmanager
-def running(node):
-    try:
-        yield node.start()
-        assert node.stop() == 0
-    finally:
-        node.kill()
-        node.remove()
-
-
-def path_of(client, blob):
-    return "/jmap/download/%s/%s/file" % (client.id, blob)
-
-
-def exists(client, blob):
-    return {206: True, 404: False}[
-        client.http.request("GET", path_of(client, blob), Range="bytes=0-0")[0]]
-
-
-def charged(node):
-    return node.admin.metrics()["tidemark_client_memory_bytes"]
+@pytest.fixture
+def server(jmap_server):  # noqa: F811
+    return jmap_server
 
 
 @pytest.mark.parametrize("size", (0, 1, CHUNK, CHUNK + 1, 3 * CHUNK))
-def test_an_upload_is_returned_whole(mail, size):  # noqa: F811
+def test_an_upload_is_returned_whole(mail, size):
     data = random.randbytes(size)
     for body in data, iter((data[:7], data[7:])):  # the second one is sent in chunks
         upload = mail.upload(body)
         assert (upload["size"], mail.download(upload["blobId"])) == (size, data)
 
 
-def test_an_attachment_is_streamed_into_a_message_and_out_of_an_upload(mail):  # noqa: F811
+def test_an_attachment_is_streamed_into_a_message_and_out_of_an_upload(mail):
     data, text = random.randbytes(3 * CHUNK + 1), "Grüße \n=x\r\n" * 20000 + "end "
     made = mail.call("Email/set", create={"d": {
         "mailboxIds": {mail.mailboxes()["Inbox"]["id"]: True},
@@ -70,7 +47,7 @@ def test_an_attachment_is_streamed_into_a_message_and_out_of_an_upload(mail):  #
                              Range="bytes=200000-200009")[::2] == (206, data[200000:200010])
 
 
-def test_stalled_transfers_hold_little_memory(server, mail):  # noqa: F811
+def test_stalled_transfers_hold_little_memory(server, mail):
     data = random.randbytes(12 * MIB)
     path = path_of(mail, mail.upload(data)["blobId"])
     downloads = [send(server, mail, "GET " + path) for _ in range(6)]
@@ -89,7 +66,7 @@ def test_stalled_transfers_hold_little_memory(server, mail):  # noqa: F811
     wait_until(lambda: charged(server) == 0)
 
 
-def test_a_large_response_is_streamed(mail):  # noqa: F811
+def test_a_large_response_is_streamed(mail):
     echo = ["Core/echo", {"text": "ü\x01\"" * 100000, "list": [{"a": [1, None, {}]}] * 5000}, "0"]
     status, fields, body = mail.http.request(
         "POST", "/jmap/api", json.dumps({"using": [CORE], "methodCalls": [echo]}),
@@ -98,7 +75,7 @@ def test_a_large_response_is_streamed(mail):  # noqa: F811
     assert json.loads(body)["methodResponses"] == [echo] == mail.http.call(echo)
 
 
-def test_a_refused_upload_ends_the_connection_after_its_body(mail):  # noqa: F811
+def test_a_refused_upload_ends_the_connection_after_its_body(mail):
     status, fields, _ = mail.http.request("POST", "/jmap/upload/" + mail.id, bytes(20 * MIB),
                                           Authorization="")
     assert (status, fields["Connection"]) == (401, "close")
@@ -144,7 +121,7 @@ def test_an_upload_that_was_deleted_before_its_end_is_refused():
 
 
 @pytest.mark.slow
-def test_the_announced_limits_work(server, account, mail):  # noqa: F811
+def test_the_announced_limits_work(server, account, mail):
     core = mail.http.session()["capabilities"][CORE]
     data = random.randbytes(core["maxSizeUpload"])
     echo = ["Core/echo", {"a": "x" * (core["maxSizeRequest"] - 200)}, "0"]

@@ -6,11 +6,10 @@ import pytest
 
 from lib.imapc import Client
 from lib.jmap_sender import VACATION, new_sender, serve_sending
-from lib.jmapc import Jmap
+from lib.jmapc import Events, Jmap
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.smtp_relay import Relay
-from test_jmap_streams import Events
 
 pytestmark = pytest.mark.tidemark_only
 OFF = {"id": "singleton", "isEnabled": False, "fromDate": None, "toDate": None, "subject": None,

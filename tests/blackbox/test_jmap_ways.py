@@ -7,18 +7,17 @@ import subprocess
 import pytest
 
 from lib import history
+from lib.backups import Place
+from lib.jmap_mail import append, letter
+from lib.jmap_sync import Phone, everything, furnish, state_of
 from lib.jmapc import serve
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
+from lib.managesievec import WORKER
 from lib.popc import Pop
 from lib.server import Server, with_hooks
 from lib.waiting import wait_until
-from test_backup import Place
-from test_import import OLD, bring, enter, moved, settle
-from test_jmap_changes import PROPERTIES, Cache, Results, everything, state_of
-from test_jmap_mail import Mail, append, letter
-from test_jmap_shared import Shared
-from test_sieve import WORKER
+from ximport import OLD, bring, enter, moved, settle
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -41,56 +40,6 @@ def server(tmp_path_factory):
     yield s.start()
     assert s.stop() == 0
     s.remove()
-
-
-class Phone:
-    """It follows all three types and a list, and at its end all since its first state."""
-
-    def __init__(self, server, account, owner=None):
-        self.mail, self.states = Mail(server, account), {}
-        if owner:
-            self.mail = Shared(self.mail, owner)
-        self.load()
-
-    def load(self):
-        self.caches = [Cache(self.mail, kind) for kind in PROPERTIES]
-        self.list = Results(self.mail, "Email", filter={"notKeyword": "$seen"},
-                            sort=[{"property": "subject"}], collapseThreads=True)
-        self.first = Cache(self.mail, "Email")
-        self.had = self.look()
-
-    def look(self):
-        """A state stands for one content."""
-        now = everything(self.mail)
-        assert self.states.setdefault(state_of(self.mail), now) == now
-        return now
-
-    def follows(self, has_changed=True):
-        now = self.look()
-        assert (now != self.had) == has_changed
-        assert {c.kind: c.catch_up(2) for c in self.caches} == now
-        self.list.check()
-        self.had = now
-
-    def loads_again(self):
-        self.look()
-        for cache in self.caches:
-            assert self.mail.refused(cache.kind + "/changes",
-                                     sinceState=cache.state) == "cannotCalculateChanges"
-        self.load()
-
-    def ends(self):
-        assert self.first.catch_up(None) == self.look()["Email"]
-        self.mail.http.close()
-
-
-def furnish(c):
-    """INBOX and Box have three mails of one thread each, and the first of INBOX is in both."""
-    c.okay("CREATE Box")
-    for n in range(6):
-        append(c, letter("s%d" % n, References="<%d@x>" % (n % 2)), ("INBOX", "Box")[n % 2])
-    c.select()
-    c.okay("COPY 1 Box")
 
 
 @pytest.fixture

@@ -1,55 +1,20 @@
 """Trash and Junk are emptied after as many days as the configuration says, other folders if people
 want it; what came into them later stays."""
-import contextlib
-import time
 from types import SimpleNamespace
 
 import pytest
 
 from lib.imapc import Client
+from lib.jmap_mail import Mail
 from lib.jmapc import serve
-from lib.server import Server, with_hooks
+from lib.server import with_hooks
 from lib.waiting import wait_until
-from test_jmap_mail import Mail
-from test_metadata import get
+from metadata_entries import get
+from retention import fill, is_emptied, left, logged_in
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")]
 RULE_CHANGE = "/private/vendor/tidemark/rule-change"
-RULES = "accounts: {folders: [Trash, Junk], keep-trash: 30d}\n"
-
-
-@contextlib.contextmanager
-def logged_in(days_ahead, extra=RULES):
-    s = Server(args=("--collect-after", "1"), env={"TIDEMARK_DAYS_AHEAD": str(days_ahead)},
-               extra=extra)
-    s.start()
-    s.admin.add("joe", "pw")
-    c = Client(s.host, s.ports["imap"])
-    c.okay("LOGIN joe pw")
-    try:
-        yield s, c
-    finally:
-        c.close()
-        s.stop()
-        s.remove()
-
-
-def fill(c, *names):
-    for name in names:
-        c.okay("APPEND %s {25+}\r\nSubject: old\r\n\r\nMail.\r\n\r\n" % name)
-
-
-def left(c, name):
-    c.okay("EXAMINE " + name)
-    return len(c.okay("UID SEARCH ALL").search())
-
-
-def is_emptied(s, c, name):
-    end = time.monotonic() + 60
-    while left(c, name) > 0:
-        assert time.monotonic() < end, s.log_tail()
-        time.sleep(0.1)
 
 
 def test_old_mail_goes_where_a_rule_says_so():

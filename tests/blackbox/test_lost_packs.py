@@ -7,16 +7,15 @@ import shutil
 
 import pytest
 
+from lib.backups import SOON, Place, named as named_missing, share_of
 from lib.bitflips import LARGE, SMALL, append_all, assert_consistent, random_mail, run_script, scrub
 from lib.cold_commands import cold, health_problems, wait_packed
 from lib.cold_stores import S3Mock, cold_section
 from lib.erasure import run_erase
 from lib.lost_bodies import assert_served
 from lib.packing import DAILY, packs, reasons, total
+from lib.traces import trace
 from lib.waiting import wait_until
-from test_backup import Place
-from test_backup_lost import SOON, named as named_missing, share_of
-from test_trace import trace
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.local_bodies("backs up the bodies before it packs them")]

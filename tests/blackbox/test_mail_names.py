@@ -8,21 +8,11 @@ import dovecot_users
 from lib import imapc
 from lib.managesievec import Sieve, needs_worker, serve as serve_sieve
 from lib.popc import Pop
-from lib.scram import Scram
 from lib.server import Server
 from lib.waiting import wait_until
-from test_users import plain
+from logins import connect, plain, scram, start
 
 pytestmark = pytest.mark.tidemark_only
-
-
-def start(s, domains="domains: [example.org, Example.NET]"):
-    s.write_config()
-    with open(s.config) as f:
-        text = f.read()
-    with open(s.config, "w") as f:
-        f.write(text.replace("lmtp: {", "lmtp: {%s, " % domains))
-    return s.start()
 
 
 def ended(s):
@@ -37,16 +27,6 @@ def server():
         s.admin.add(name, name + "-pw")
     yield s
     ended(s)
-
-
-def connect(s):
-    return imapc.Client(s.host, s.ports["imap"])
-
-
-def scram(s, name, password):
-    c = connect(s)
-    said = Scram(name, password)
-    return c.authenticate("SCRAM-SHA-256", said.final, said.check, initial=said.first())
 
 
 def test_an_address_opens_the_account(server):

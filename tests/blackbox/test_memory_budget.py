@@ -7,24 +7,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.imapc import Client, Lit
+from large_requests import MESSAGE, MIB, REFUSALS, Login, charged, imap, running, send, status_of
+from lib.imapc import Lit
+from lib.jmap_mail import Mail
 from lib.jmapc import CORE, serve
 from lib.server import is_sanitized
 from lib.waiting import wait_until
-from test_jmap_bounds import MIB, send, status_of
-from test_jmap_mail import Mail
-from test_jmap_uploads import Login, charged, running
 
 pytestmark = pytest.mark.tidemark_only
-
-MESSAGE = b"Subject: large\r\n\r\n" + (b"x" * 998 + b"\r\n") * 100
-REFUSALS = 'tidemark_client_memory_refusals_total{limit="%s"}'
-
-
-def imap(node, login):
-    c = Client(node.host, node.ports["imap"])
-    c.okay("LOGIN %s %s" % (login.name, login.password))
-    return c
 
 
 def hold(node, client, size):

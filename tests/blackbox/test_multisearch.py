@@ -1,34 +1,11 @@
 """MULTISEARCH (RFC 7377): ESEARCH over several mailboxes."""
 import pytest
 
-from lib.imapc import Lit, parse_set
+from lib.imapc import Lit
 from lib.mails import simple_mail
+from lib.search_results import answers, found, text
 
 pytestmark = pytest.mark.needs("MULTISEARCH")
-
-
-def text(value):
-    return value.decode() if isinstance(value, bytes) else str(value)
-
-
-def answers(r):
-    """mailbox -> (UIDVALIDITY, {name: value}); each ESEARCH must have all three correlators."""
-    out = {}
-    for u in r.all("ESEARCH"):
-        about = {str(k).upper(): v for k, v in zip(u.values[0][::2], u.values[0][1::2])}
-        assert set(about) == {"TAG", "MAILBOX", "UIDVALIDITY"} and len(u.values[0]) == 6
-        assert about["TAG"].decode() == r.tagged.kind and str(u.values[1]) == "UID"
-        name = text(about["MAILBOX"])
-        assert name not in out, "a mailbox is answered for once"
-        out[name] = (about["UIDVALIDITY"], {
-            str(k).upper(): v for k, v in zip(u.values[2::2], u.values[3::2])})
-    return out
-
-
-def found(c, command):
-    """mailbox -> UIDs"""
-    return {name: parse_set(values["ALL"])
-            for name, (_, values) in answers(c.okay(command)).items()}
 
 
 def put(c, mailbox, subject, flags=""):

@@ -10,7 +10,7 @@ from lib.cold_commands import node_reports, wait_packed
 from lib.cold_stores import S3Mock, flipped, pack_objects
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from lib.packing import DAILY, FAST, Node, packs, reasons, total, wait_rounds
+from lib.packing import DAILY, FAST, Node, packs, reasons, store_mails, total, wait_rounds
 from lib.variants import slow
 from lib.waiting import wait_until
 
@@ -31,12 +31,6 @@ def node():
         assert n.stop() == 0, n.log_tail()
     finally:
         n.remove()
-
-
-def store_mails(node, *sizes):
-    mails = [random_mail(random, size) for size in sizes]
-    append_all(node.connect(), mails)
-    return mails
 
 
 def expunge(node, numbers):

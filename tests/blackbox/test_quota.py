@@ -6,11 +6,12 @@ import threading
 
 import pytest
 
+from account_commands import ops_account
 from lib import imapc
 from lib.imapc import Lit
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
-from lib.server import ROOT, Server, binary
+from lib.server import Server, binary
 
 pytestmark = pytest.mark.tidemark_only
 MAIL = simple_mail(subject="counted")
@@ -201,12 +202,6 @@ def client(s, name):
     c = imapc.Client(s.host, s.ports["imap"])
     c.login(name, "pw")
     return c
-
-
-def ops_account(s, *args):
-    r = subprocess.run(["ops/account", *args, "--admin", "127.0.0.1:%d" % s.ports["admin"]],
-                       cwd=ROOT, capture_output=True, text=True, timeout=60)
-    return json.loads(r.stdout) if r.returncode == 0 else r.stderr
 
 
 @pytest.mark.ci

@@ -12,7 +12,7 @@ from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.server import Server, binary
 from lib.waiting import wait_until
-from test_import import OLD, bring, enter
+from ximport import OLD, bring, enter
 
 pytestmark = pytest.mark.tidemark_only
 WARNINGS = """partitions: 4

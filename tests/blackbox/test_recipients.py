@@ -13,7 +13,7 @@ from lib.mails import simple_mail
 from lib.mtac import Lookup, Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
 from lib.smtp_relay import Relay
 from lib.waiting import wait_until
-from test_sieve import pytestmark  # noqa: F401
+from sieve_scripts import NEEDS_SIEVE
 
 NUMBERS = itertools.count()
 MISSING = "NOTFOUND "
@@ -21,6 +21,7 @@ SCRIPT = """require "vacation";
 if header "Subject" "closed" { vacation "Closed."; }
 if header "Subject" "desk" { vacation :from "desk@hoster.example" "Closed."; }
 """
+pytestmark = NEEDS_SIEVE
 
 
 @pytest.fixture(scope="module")

@@ -7,12 +7,12 @@ import pytest
 import released
 from lib.bitflips import scrub
 from lib.imapc import Lit
+from lib.jmap_mail import Mail
+from lib.jmap_sync import PROPERTIES, Cache, everything
 from lib.jmapc import CORE
 from lib.managesievec import needs_worker
 from lib.ports import free_ports
-from test_jmap_changes import PROPERTIES, Cache, everything
-from test_jmap_mail import Mail
-from test_trace import trace
+from lib.traces import trace
 
 pytestmark = pytest.mark.tidemark_only
 

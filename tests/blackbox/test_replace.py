@@ -6,7 +6,7 @@ import pytest
 from lib.imapc import Client, Lit
 from lib.mails import simple_mail
 from lib.server import Server
-from test_acl import People
+from shared_boxes import People
 
 pytestmark = pytest.mark.needs("REPLACE")
 

@@ -10,11 +10,11 @@ import threading
 import pytest
 
 from lib import imapc
-from lib.jmap_sender import Sender, new_sender, serve_sending
+from lib.jmap_sender import Sender, begin_sending, new_sender, serve_sending
 from lib.lmtpc import Lmtp
 from lib.managesievec import WORKER
 from lib.smtp_relay import Relay
-from test_jmap_sending import begin_sending
+from sieve_scripts import activate, log_in
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -91,20 +91,6 @@ def test_a_submission_at_the_relay_is_not_recorded_in_the_new_account(server, re
     assert server.stop() == 0
     server.start()
     assert Sender(server, bob.name).call("EmailSubmission/get")["list"] == []
-
-
-def log_in(server, name):
-    c = imapc.Client(server.host, server.ports["imap"])
-    c.login(name, "pw")
-    return c
-
-
-def activate(server, name, script):
-    index = b"1 %d * mine\n" % len(script)
-    with log_in(server, name) as c:
-        c.okay(b'SETMETADATA "" (/private/vendor/tidemark/sieve/list {%d+}\r\n%s'
-               b" /private/vendor/tidemark/sieve/script/1 {%d+}\r\n%s)"
-               % (len(index), index, len(script), script))
 
 
 @pytest.mark.parametrize("name, script", [

@@ -6,6 +6,7 @@ import pytest
 
 import guard_logins
 import guard_mta
+from console_users import console, signed_in, tool, with_role
 from guard_logins import access_token, application_password, master_password, master_token
 from lib.authenticator import ROUTE, Authenticator, enroll
 from lib.consolec import Console
@@ -13,7 +14,6 @@ from lib.guard_site import HAS_SIEVE, MASTER, Site
 from lib.ports import free_ports
 from lib.server import Server
 from lib.waiting import wait_until
-from test_console import console, signed_in, tool, with_role
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -4,7 +4,7 @@ import pytest
 from lib.imapc import Client, Lit
 from lib.mails import simple_mail
 from lib.server import Server
-from test_acl import People, refused, text
+from shared_boxes import People, refused, text
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.needs("ACL")]
 ENTRY = "/shared/vendor/tidemark/seen"

@@ -8,112 +8,13 @@ import time
 
 import pytest
 
-from lib import imapc
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.server import Server, binary
 from lib.smtp_relay import Relay
+from sieve_scripts import NEEDS_SIEVE, SCRIPT, Filtered, codes, hop, told
 
-WORKER = os.path.join(os.path.dirname(binary()), "tidemark-sieve")
-pytestmark = [pytest.mark.tidemark_only,
-              pytest.mark.skipif(not os.path.exists(WORKER), reason="built without dovecot-dev")]
-
-# What becomes of a mail, its field X-Test says.
-SCRIPT = """\
-require ["fileinto", "mailbox", "imap4flags", "copy", "reject", "editheader", "regex",
-         "variables", "envelope", "subaddress"];
-if header "X-Spam-Flag" "YES" { fileinto :create "Junk"; stop; }
-if header "X-Test" "discard" { discard; }
-elsif header "X-Test" "reject" { reject "Not here.
-Try elsewhere."; }
-elsif header "X-Test" "missing" { fileinto "Nowhere"; }
-elsif header "X-Test" "detail" {
-    if envelope :detail "to" "lists" { fileinto :create "Details"; }
-}
-elsif header "X-Test" "three" {
-    fileinto :create :copy "One/Two";
-    fileinto :create :copy :flags "\\\\Seen" "Three";
-    addflag ["\\\\Flagged", "urgent"];
-}
-elsif header "X-Test" "change" { addheader "X-Checked" "yes"; }
-elsif header "X-Test" "endless" {
-    set "a" "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
-    if string :regex "${a}${a}" "((a*)(a*)(a*)(a*))\\\\2\\\\3\\\\4\\\\5b" { discard; }
-}
-"""
-
-
-class Filtered:
-    """A server with one script for all mail, and accounts that are made when they get some."""
-
-    def __init__(self, script=SCRIPT, more="", env=None):
-        self.server = Server(env=env)
-        self.script = self.server.path("global.sieve")
-        self.write(script)
-        self.server.extra = 'sieve: {enabled: true, before: "%s"%s}\n' % (self.script, more)
-        self.server.start()
-
-    def write(self, script):
-        with open(self.script, "w") as f:
-            f.write(script)
-
-    def account(self, name):
-        if all(a["name"] != name for a in self.server.admin.list()):
-            self.server.admin.add(name, "pw")
-
-    def deliver(self, to, test="", extra="", mail=None, sender="sender@example.org", utf8=False):
-        """The answers; `to` may be several."""
-        recipients = [to] if isinstance(to, str) else to
-        for r in recipients:
-            self.account(r.partition("@")[0].partition("+")[0])
-        mail = mail or simple_mail(subject=test or "hello", extra="X-Test: %s\r\n%s"
-                                   % (test, extra))
-        with Lmtp(self.server.host, self.server.ports["lmtp"]) as m:
-            m.lhlo()
-            return m.deliver(recipients, mail, sender, " SMTPUTF8" if utf8 else "")[1]
-
-    def activate(self, name, script, **others):
-        """As ManageSieve does; `others` are there, but not active."""
-        self.account(name)
-        entries = {b"list": b""}
-        for number, (called, text) in enumerate({"mine": script, **others}.items(), 1):
-            text = text.encode()
-            entries[b"list"] += b"%d %d %s %s\n" % (
-                number, len(text), b"*" if number == 1 else b"-", called.encode())
-            entries[b"script/%d" % number] = text
-        self.client(name).okay(b'SETMETADATA "" (%s)' % b" ".join(
-            b"/private/vendor/tidemark/sieve/%s {%d+}\r\n%s" % (entry, len(value), value)
-            for entry, value in entries.items()))
-
-    def client(self, name):
-        c = imapc.Client(self.server.host, self.server.ports["imap"])
-        c.okay("LOGIN ", imapc.Lit(name.encode()), " pw")
-        return c
-
-    def mails(self, name, mailbox="INBOX"):
-        """[(flags, the mail)]"""
-        c = self.client(name)
-        c.okay("EXAMINE " + imapc.quote(mailbox))
-        if c.mirror.exists == 0:
-            return []
-        return [(set(i["FLAGS"]), i["BODY[]"])
-                for _, i in c.okay("FETCH 1:* (FLAGS BODY.PEEK[])").fetches()]
-
-    def workers(self):
-        """Their process ids."""
-        out = subprocess.run(["ps", "-o", "pid=,comm=", "--ppid", str(self.server.process.pid)],
-                             stdout=subprocess.PIPE, text=True, check=False).stdout
-        return [int(line.split()[0]) for line in out.splitlines() if "tidemark-sieve" in line]
-
-    def in_memory(self):
-        """The sizes of its files that are in memory."""
-        fds = "/proc/%d/fd/" % self.server.process.pid
-        return [0] + [os.stat(fds + fd).st_size for fd in os.listdir(fds)
-                      if os.readlink(fds + fd).startswith("/memfd:")]
-
-    def end(self):
-        assert self.server.stop() == 0
-        self.server.remove()
+pytestmark = NEEDS_SIEVE
 
 
 @pytest.fixture(scope="module")
@@ -121,10 +22,6 @@ def s():
     f = Filtered(more=", timeout: 300ms")
     yield f
     f.end()
-
-
-def codes(answers):
-    return [a.code for a in answers]
 
 
 def test_spam_goes_to_junk_and_other_mail_to_inbox(s):
@@ -474,11 +371,6 @@ def test_a_relay_that_does_not_say_goodbye(sending, relay):
     assert len(relay.take()) >= 2
 
 
-def hop(data):
-    """As the next mail server sends it on."""
-    return b"Received: from a.example by b.example id %d\r\n" % len(data) + data
-
-
 @pytest.mark.slow
 def test_forwarding_in_a_circle(sending, relay):
     """Who gets a mail the second time keeps it."""
@@ -531,10 +423,6 @@ def test_a_mail_that_was_not_stored_is_no_duplicate(s):
     for _ in range(2):
         assert codes(s.deliver("bea", mail=mail)) == [250]
     assert len(s.mails("bea")) == 1
-
-
-def told(mails):
-    return [m for _, m in mails if b"Subject: Error in your mail filter" in m]
 
 
 @pytest.mark.parametrize("name,script,why", [

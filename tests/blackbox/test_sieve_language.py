@@ -5,7 +5,9 @@ import os
 
 import pytest
 
-from test_sieve import Filtered, codes, pytestmark, told  # noqa: F401
+from sieve_scripts import NEEDS_SIEVE, Filtered, codes, told
+
+pytestmark = NEEDS_SIEVE
 
 
 @pytest.fixture(scope="module")

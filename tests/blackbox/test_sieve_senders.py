@@ -9,13 +9,14 @@ from lib.jmap_sender import new_sender, serve_sending
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.smtp_relay import Relay
-from test_sieve import pytestmark  # noqa: F401
+from sieve_scripts import NEEDS_SIEVE
 
 ANN = "ann@a.example"
 GLOBAL_SCRIPT = """require "enotify";
 if header "Subject" "alert" { notify :from "alerts@hoster.example" "mailto:x@example.com"; }
 """
 REQUIRE = 'require ["enotify", "vacation", "encoded-character"];\n'
+pytestmark = NEEDS_SIEVE
 
 
 @pytest.fixture(scope="module")

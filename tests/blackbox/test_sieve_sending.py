@@ -6,9 +6,10 @@ import pytest
 from lib.mails import simple_mail
 from lib.smtp_relay import Relay
 from lib.waiting import wait_until
-from test_sieve import Filtered, codes, hop, pytestmark, told  # noqa: F401
+from sieve_scripts import NEEDS_SIEVE, Filtered, codes, hop, told
 
 HOUR_MAX = 30
+pytestmark = NEEDS_SIEVE
 
 
 @pytest.fixture(scope="module")

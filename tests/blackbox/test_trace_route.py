@@ -8,8 +8,8 @@ import pytest
 
 from lib import imapc
 from lib.mails import simple_mail
+from lib.traces import deliver, mails, program, steps, trace
 from panel import Panel, Reached, token
-from test_trace import deliver, mails, program, steps, trace
 
 pytestmark = pytest.mark.tidemark_only
 

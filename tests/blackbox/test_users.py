@@ -1,39 +1,22 @@
 """Accounts that another server knows: Dovecot, an HTTP service, access tokens; master users."""
-import json
 import uuid
 
 import pytest
 
 import dovecot_users
-from lib import http_users, imapc
-from lib.lmtpc import Lmtp
+from lib import http_users
 from lib.scram import Scram
 from lib.server import Server
 from lib.waiting import wait_until
+from logins import bearer, connect, deliver, ended, plain
 
 pytestmark = pytest.mark.tidemark_only
-
-
-def connect(s):
-    return imapc.Client(s.host, s.ports["imap"])
-
-
-def plain(s, name, password, acts_for=""):
-    c = connect(s)
-    r = c.authenticate("PLAIN", b"", initial="\0".join((acts_for, name, password)).encode())
-    r.client = c
-    return r
 
 
 def started(extra):
     s = Server(extra=extra)
     s.start()
     return s
-
-
-def ended(s):
-    assert s.stop() == 0
-    s.remove()
 
 
 # ---- Dovecot ----
@@ -62,18 +45,6 @@ users:
 """ % (dovecot.path("tidemark-client"), dovecot.path("tidemark-userdb")))
     yield s
     ended(s)
-
-
-def deliver(s, address):
-    """The code of the first answer that is not 250, or 250."""
-    with Lmtp(s.host, s.ports["lmtp"]) as c:
-        c.lhlo()
-        c.okay("MAIL FROM:<a@b.example>")
-        r = c.cmd("RCPT TO:<%s>" % address)
-        if r.code != 250:
-            return r.code
-        c.cmd("DATA")
-        return c.cmd("Subject: x\r\n\r\nx\r\n.").code
 
 
 def test_dovecot_checks_passwords_and_finds_accounts(with_dovecot, dovecot):
@@ -166,19 +137,6 @@ def test_an_http_service_checks_passwords(with_http, service):
     assert plain(s, "joe@example.org", 'a "b" \u00fc').ok
     assert plain(s, "joe@example.org", "y").code == "UNAVAILABLE"
     service.broken = False
-
-
-def bearer(s, mechanism, name, token, refused=False):
-    c = connect(s)
-    if mechanism == "XOAUTH2":
-        text = "user=%s\1auth=Bearer %s\1\1" % (name, token)
-    else:
-        text = "n,%s,\1host=x\1port=143\1auth=Bearer %s\1\1" % (name and "a=" + name, token)
-    told = []
-    r = c.authenticate(mechanism, lambda said: told.append(json.loads(said)) or b"\1",
-                       initial=text.encode())
-    assert bool(told) == refused
-    return r
 
 
 @pytest.mark.parametrize("mechanism", ["XOAUTH2", "OAUTHBEARER"])

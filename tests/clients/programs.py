@@ -6,6 +6,9 @@ import time
 
 import pytest
 
+ROUNDS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rounds")
+JARS = ["/usr/share/java/javax.mail.jar", "/usr/share/java/javax.activation.jar"]
+
 
 def need(program):
     """Skip where the program is not installed (ops/test installs them: packages.txt, client)."""
@@ -36,3 +39,11 @@ def until(found, limit=60, what="condition"):
 def left(c, mailbox="INBOX"):
     """How many messages a mailbox has, asked with STATUS."""
     return c.okay("STATUS %s (MESSAGES)" % mailbox).one("STATUS").values[1][1]
+
+
+def perl(module):
+    need("perl")
+    try:
+        run("perl", "-M" + module, "-e", "1")
+    except AssertionError:
+        pytest.skip("Perl has no " + module)

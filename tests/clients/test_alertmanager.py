@@ -17,7 +17,7 @@ from lib.ports import free_ports
 from lib.server import ROOT
 from lib.smtp_relay import Relay
 from lib.waiting import wait_until
-from test_prometheus import ALERTS, FOLDER, tool
+from monitoring import ALERTS, FOLDER, tool
 
 CONFIG = os.path.join(FOLDER, "alertmanager.yml")
 PACKAGE = "prometheus-alertmanager"

@@ -12,9 +12,8 @@ import shutil
 import pytest
 
 from lib.mails import all_names, load
-from programs import need, run
+from programs import JARS, ROUNDS, need, perl, run
 
-HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rounds")
 FEW = ["reply.eml", "similar_boundaries.eml",
        "attachment.eml", "subject_with_a_broken_word.eml"]
 HOW = ["plain", "starttls", "tls"]
@@ -36,32 +35,21 @@ def go(server, account, tmp_path):
     return call
 
 
-def perl(module):
-    need("perl")
-    try:
-        run("perl", "-M" + module, "-e", "1")
-    except AssertionError:
-        pytest.skip("Perl has no " + module)
-
-
 @pytest.mark.parametrize("how", HOW)
 def test_perl_mail_imapclient(go, how):
     perl("Mail::IMAPClient")
-    go(["perl", os.path.join(HERE, "mail_imapclient.pl")], how)
+    go(["perl", os.path.join(ROUNDS, "mail_imapclient.pl")], how)
 
 
 @pytest.mark.parametrize("how", HOW)
 def test_ruby_net_imap(go, how):
-    go([need("ruby"), os.path.join(HERE, "net_imap.rb")], how)
+    go([need("ruby"), os.path.join(ROUNDS, "net_imap.rb")], how)
 
 
 # c-client offers nothing above TLS 1.0 after STARTTLS, which nobody takes any more.
 @pytest.mark.parametrize("how", ["plain", "tls"])
 def test_php_imap(go, how):
-    go([need("php"), os.path.join(HERE, "php_imap.php")], how)
-
-
-JARS = ["/usr/share/java/javax.mail.jar", "/usr/share/java/javax.activation.jar"]
+    go([need("php"), os.path.join(ROUNDS, "php_imap.php")], how)
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +59,7 @@ def javamail(tmp_path_factory):
     if not all(map(os.path.exists, JARS)):
         pytest.skip("libmail-java is not installed")
     classes = tmp_path_factory.mktemp("java")
-    run("javac", "-cp", ":".join(JARS), "-d", classes, os.path.join(HERE, "JavaMail.java"))
+    run("javac", "-cp", ":".join(JARS), "-d", classes, os.path.join(ROUNDS, "JavaMail.java"))
     return ["java", "-Xshare:auto", "-XX:TieredStopAtLevel=1", "-cp",
             ":".join(JARS + [str(classes)]), "JavaMail"]
 
@@ -90,12 +78,12 @@ def test_python_imap_tools(go, how):
         run(python, "-c", "import imap_tools")
     except AssertionError:
         pytest.skip("imap_tools is not installed")
-    go([python, os.path.join(HERE, "imap_tools_round.py")], how)
+    go([python, os.path.join(ROUNDS, "imap_tools_round.py")], how)
 
 
 def test_perl_reads_every_odd_mail(go):
     perl("Mail::IMAPClient")
-    go(["perl", os.path.join(HERE, "mail_imapclient.pl")], "plain", all_names())
+    go(["perl", os.path.join(ROUNDS, "mail_imapclient.pl")], "plain", all_names())
 
 
 def test_javamail_reads_every_odd_mail(go, javamail):
@@ -103,4 +91,4 @@ def test_javamail_reads_every_odd_mail(go, javamail):
 
 
 def test_ruby_reads_every_odd_mail(go):
-    go([need("ruby"), os.path.join(HERE, "net_imap.rb")], "plain", all_names())
+    go([need("ruby"), os.path.join(ROUNDS, "net_imap.rb")], "plain", all_names())

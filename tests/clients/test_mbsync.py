@@ -7,42 +7,16 @@ import pytest
 from lib.imapc import Lit
 from lib.mails import load, simple_mail
 from programs import left, need, run
-
-CONFIG = """\
-IMAPAccount t
-Host {host}
-Port {port}
-User {user}
-Pass {password}
-SSLType None
-AuthMechs LOGIN
-
-IMAPStore far
-Account t
-
-MaildirStore near
-Path {folder}/mail/
-Inbox {folder}/mail/INBOX
-SubFolders Verbatim
-
-Channel all
-Far :far:
-Near :near:
-Patterns *
-Create Both
-Remove Both
-Expunge Both
-SyncState *
-"""
+from sync_configs import MBSYNC_CONFIG
 
 
 @pytest.fixture
 def sync(server, account, tmp_path):
     need("mbsync")
     (tmp_path / "mail").mkdir()
-    (tmp_path / "rc").write_text(CONFIG.format(host=server.host, port=server.ports["imap"],
-                                               user=account.name, password=account.password,
-                                               folder=tmp_path))
+    (tmp_path / "rc").write_text(MBSYNC_CONFIG.format(
+        host=server.host, port=server.ports["imap"], user=account.name, password=account.password,
+        folder=tmp_path))
     return lambda: run("mbsync", "-c", tmp_path / "rc", "all")
 
 

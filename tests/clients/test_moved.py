@@ -5,12 +5,11 @@ import shutil
 
 import pytest
 
-import test_mbsync
-import test_offlineimap
 from lib import dovecots
 from lib.imapc import Client
 from lib.moves import Program, bring, export, fill
 from programs import need, run
+from sync_configs import MBSYNC_CONFIG, OFFLINEIMAP_CONFIG
 
 pytestmark = pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")
 
@@ -33,14 +32,14 @@ def at(where, name):
 
 def mbsync(folder, where, name):
     (folder / "mail").mkdir(exist_ok=True)
-    (folder / "rc").write_text(test_mbsync.CONFIG.format(
+    (folder / "rc").write_text(MBSYNC_CONFIG.format(
         host=where.host, port=getattr(where, "port", None) or where.ports["imap"], user=name,
         password="pass", folder=folder))
     run("mbsync", "-c", folder / "rc", "all")
 
 
 def offlineimap(folder, where, name):
-    (folder / "rc").write_text(test_offlineimap.CONFIG.format(
+    (folder / "rc").write_text(OFFLINEIMAP_CONFIG.format(
         host=where.host, port=getattr(where, "port", None) or where.ports["imap"], user=name,
         password="pass", folder=folder))
     run("offlineimap", "-c", folder / "rc", "-o", timeout=300)

@@ -4,36 +4,15 @@ import os
 import pytest
 
 from programs import need, run
-
-CONFIG = """\
-[general]
-accounts = t
-metadata = {folder}/meta
-ui = quiet
-[Account t]
-localrepository = local
-remoterepository = remote
-[Repository local]
-type = Maildir
-localfolders = {folder}/mail
-[Repository remote]
-type = IMAP
-remotehost = {host}
-remoteport = {port}
-remoteuser = {user}
-remotepass = {password}
-ssl = no
-starttls = no
-auth_mechanisms = LOGIN
-"""
+from sync_configs import OFFLINEIMAP_CONFIG
 
 
 @pytest.fixture
 def sync(server, account, tmp_path):
     need("offlineimap")
-    (tmp_path / "rc").write_text(CONFIG.format(host=server.host, port=server.ports["imap"],
-                                               user=account.name, password=account.password,
-                                               folder=tmp_path))
+    (tmp_path / "rc").write_text(OFFLINEIMAP_CONFIG.format(
+        host=server.host, port=server.ports["imap"], user=account.name, password=account.password,
+        folder=tmp_path))
     return lambda: run("offlineimap", "-c", tmp_path / "rc", "-o", timeout=300)
 
 

@@ -5,7 +5,6 @@ import json
 import math
 import os
 import re
-import shutil
 import subprocess
 import sys
 import time
@@ -18,17 +17,9 @@ import pytest
 from lib.lmtpc import Lmtp
 from lib.ports import free_ports
 from lib.server import ROOT
-
-FOLDER = os.path.join(ROOT, "ops", "monitoring")
-ALERTS = os.path.join(FOLDER, "alerts.yml")
+from monitoring import ALERTS, FOLDER, tool
 
 pytestmark = pytest.mark.tidemark_only
-
-
-def tool(name, package="prometheus"):
-    path = os.path.join(ROOT, "build", package, "usr", "bin", name)  # unpacked by ops/test
-    path = path if os.path.exists(path) else shutil.which(name)
-    return path or pytest.skip("%s is not there" % name)
 
 
 HOUR, DAY = 3600, 86400  # the clock of promtool begins at 0

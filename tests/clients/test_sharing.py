@@ -11,8 +11,7 @@ import re
 import pytest
 
 from lib.mails import simple_mail
-from programs import need, run
-from test_libraries import HERE, JARS, perl
+from programs import JARS, ROUNDS, need, perl, run
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -34,21 +33,21 @@ def go(server, people, *command):
 
 def test_perl(server, people):
     perl("Mail::IMAPClient")
-    go(server, people, "perl", os.path.join(HERE, "sharing.pl"))
+    go(server, people, "perl", os.path.join(ROUNDS, "sharing.pl"))
 
 
 def test_ruby(server, people):
-    go(server, people, need("ruby"), os.path.join(HERE, "sharing.rb"))
+    go(server, people, need("ruby"), os.path.join(ROUNDS, "sharing.rb"))
 
 
 def test_php(server, people):
-    go(server, people, need("php"), os.path.join(HERE, "sharing.php"))
+    go(server, people, need("php"), os.path.join(ROUNDS, "sharing.php"))
 
 
 def test_horde(server, people):
     if not os.path.exists("/usr/share/php/Horde/Imap/Client/Base.php"):
         pytest.skip("php-horde-imap-client is not installed")
-    go(server, people, need("php"), os.path.join(HERE, "sharing_horde.php"))
+    go(server, people, need("php"), os.path.join(ROUNDS, "sharing_horde.php"))
 
 
 def test_javamail(server, people, tmp_path):
@@ -56,7 +55,7 @@ def test_javamail(server, people, tmp_path):
     if not all(map(os.path.exists, JARS)):
         pytest.skip("libmail-java is not installed")
     path = ":".join(JARS + [str(tmp_path)])
-    run("javac", "-cp", path, "-d", tmp_path, os.path.join(HERE, "Sharing.java"))
+    run("javac", "-cp", path, "-d", tmp_path, os.path.join(ROUNDS, "Sharing.java"))
     go(server, people, "java", "-XX:TieredStopAtLevel=1", "-cp", path, "Sharing")
 
 

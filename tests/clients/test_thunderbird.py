@@ -3,8 +3,8 @@ import pytest
 
 from lib import dovecots
 from lib.mails import simple_mail
+from lib.moves import at, bring
 from programs import left, until
-from test_moving import at, bring
 from thunderbird import LIMIT, Thunderbird
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.slow]

@@ -1,10 +1,14 @@
 """The fixtures of the tests of real clusters."""
+import http.server
+import json
 import os
+import threading
 
 import pytest
 
-from lib import clusters
+from lib import clusters, machines
 from lib.server import binary
+from sites import Site, program
 from tidemark import programs
 
 
@@ -66,3 +70,44 @@ def etcd_is_there():
     """It is fetched before several workers want it."""
     for name in ("etcd", "etcdctl"):
         programs.etcd(name)
+
+
+@pytest.fixture
+def make_site():
+    made = []
+
+    def make(count, init):
+        if not os.path.exists(program()):
+            pytest.skip("%s is not built" % program())
+        try:
+            made.append(Site(count, init))
+        except machines.NoMachines as e:
+            pytest.skip("no machines here: %s" % e)
+        return made[-1]
+    yield make
+    for s in made:
+        s.end()
+
+
+@pytest.fixture
+def says():
+    """says(JSON) -> HOST:PORT of an admin port; or {PAGE: JSON}, if a node says more."""
+    made = []
+
+    def make(said):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                page = said.get(self.path) if "/cluster" in said else said
+                self.send_response(404 if page is None else 200)
+                self.end_headers()
+                self.wfile.write(json.dumps(page).encode())
+
+            def log_message(self, *_):
+                pass
+        made.append(http.server.HTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=made[-1].serve_forever, daemon=True).start()
+        return "127.0.0.1:%d" % made[-1].server_port
+    yield make
+    for s in made:
+        s.shutdown()
+        s.server_close()

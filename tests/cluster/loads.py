@@ -1,14 +1,18 @@
-"""A load whose acknowledged changes can all be compared after a failure."""
+"""Loads whose acknowledged changes can all be compared after a failure."""
 import contextlib
 import random
+import re
 import threading
+import time
 
 from lib import ledger
 from lib.bitflips import random_mail
 from lib.imapc import Closed, Lit
+from lib.mails import simple_mail
 from lib.waiting import wait_until
 
 LARGE = 150_000  # bytes; such a body is stored in bulk/
+STALL_LIMIT = 20.0  # seconds that a session may wait: less than an op's timeout, on a busy machine
 
 
 class LargeAppends(threading.Thread):
@@ -75,3 +79,57 @@ class Load:
         if not failure:
             self.ledger.check(self.rng)
             self.large.check()
+
+
+def append(c, mail, mailbox="INBOX"):
+    return c.okay("APPEND %s " % mailbox, Lit(mail, plus=True))
+
+
+def fill(c, n, mailbox="INBOX"):
+    """n small mails, by MULTIAPPEND."""
+    for first in range(0, n, 100):
+        parts = ["APPEND %s" % mailbox]
+        for i in range(first, min(first + 100, n)):
+            parts += [" ", Lit(simple_mail(subject="mail %d" % i), plus=True)]
+        c.okay(*parts)
+
+
+def timed(do):
+    start = time.monotonic()
+    r = do()
+    return r, time.monotonic() - start
+
+
+class Tally:
+    """Counts with +FLAGS (k<i>) what was answered OK, in a thread of its own."""
+
+    def __init__(self, client):
+        self.client, self.done, self.longest, self.error = client, [], 0.0, None
+        self.stop = threading.Event()
+        self.thread = threading.Thread(target=self.run)
+        self.thread.start()
+
+    def run(self):
+        i = 0
+        try:
+            while not self.stop.is_set():
+                i += 1
+                r, t = timed(lambda: self.client.cmd("APPEND INBOX ", Lit(
+                    simple_mail(subject="tally %d" % i), plus=True)))
+                self.longest = max(self.longest, t)
+                assert r.ok, r
+                self.done.append(i)
+        except Exception as e:  # told by end()
+            self.error = e
+
+    def end(self):
+        self.stop.set()
+        self.thread.join()
+        if self.error:
+            raise self.error
+
+
+def subjects(c):
+    r = c.okay("FETCH 1:* BODY.PEEK[HEADER.FIELDS (SUBJECT)]")
+    return sorted(int(x) for x in re.findall(r"Subject: tally (\d+)",
+                                             b"".join(u.raw for u in r.untagged).decode()))

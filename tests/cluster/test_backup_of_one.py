@@ -1,7 +1,6 @@
 """What one of three nodes has saved comes back: an account into the cluster, or everything as a
 node that is alone."""
 import contextlib
-import json
 import os
 import shutil
 import subprocess
@@ -10,24 +9,14 @@ import urllib.request
 
 import pytest
 
+from accidents import Copy
 from lib import imapc
-from lib.clusters import ROOT
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from lib.server import Server, binary
-from test_identity import Copy
+from lib.server import Server
+from node_commands import ops
 
 MESSAGES = 5
-
-
-def ops(cluster, node, script, *args, code=0):
-    """Its last line; with `code` what it said."""
-    command = [os.path.join(ROOT, "ops", script), *map(str, args),
-               "--admin", cluster.nodes[node]["admin"]]
-    r = subprocess.run(command, env=dict(os.environ, TIDEMARKD=binary()), text=True,
-                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=300)
-    assert r.returncode == code, r.stderr
-    return r.stderr if code else json.loads(r.stdout.splitlines()[-1])
 
 
 @pytest.mark.slow

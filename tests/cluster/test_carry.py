@@ -5,7 +5,7 @@ import threading
 import pytest
 
 from lib.imapc import Closed
-from test_failures import fill
+from loads import fill
 
 COUNT = 1500
 

@@ -2,32 +2,17 @@
 during an upgrade."""
 import os
 import random
-import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from accidents import mounted
 from lib.bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script, write_to_files
 from lib.cold_commands import health_problems, wait_packed
 from lib.cold_stores import S3Mock, cold_section, file_store, pack_objects
-from lib.packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
+from lib.packing import HEARTBEAT_BYTES, ROUNDS, packs, reasons, set_section, total
 from lib.replicas import assert_identical
 from lib.waiting import wait_until
-from test_disks import mounted
-
-ROUNDS = DAILY | {"round": "500ms"}
-
-
-def set_section(cluster, node, section):
-    """Replaces the node's `cold:` section, and reloads it."""
-    path = os.path.join(cluster.dir, "node%d" % node, "tidemarkd.yaml")
-    with open(path) as f:
-        lines = [line for line in f if not line.startswith("cold:")]
-    with open(path, "w") as f:
-        f.writelines([*lines, section])
-    reloads = cluster.log(node).count('msg="reloaded"')
-    cluster.signal(node, signal.SIGHUP)
-    cluster.wait_for_log(node, lambda log: log.count('msg="reloaded"') > reloads)
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from lib.cold_stores import cold_section, file_store
 from lib.replicas import assert_identical
 from lib.server import Server
 from lib.waiting import wait_until
-from test_backup_of_one import ops
+from node_commands import ops
 
 
 def damage_preview(cluster, node, mail):

@@ -6,10 +6,9 @@ import pytest
 from lib.bitflips import append_all, bodies, random_mail
 from lib.cold_commands import cold, live_bytes, node_reports, wait_packed
 from lib.cold_stores import cold_section
-from lib.jmapc import CORE, MAIL, Jmap
+from lib.jmapc import CORE, MAIL, Jmap, Node
 from lib.radosgw import Radosgw
 from lib.waiting import wait_until
-from test_jmap_takeover import Node
 
 
 def test_each_node_reports_on_the_partitions_that_it_leads(cluster):

@@ -6,10 +6,9 @@ import pytest
 from lib.bitflips import SMALL, append_all, bodies, random_mail
 from lib.cold_commands import node_reports, wait_packed
 from lib.cold_stores import S3Mock, cold_section, identities
-from lib.packing import reasons, total
+from lib.packing import ROUNDS, reasons, set_section, total
 from lib.replicas import assert_identical
 from lib.waiting import wait_until
-from test_cold_packing import ROUNDS, set_section
 
 
 @pytest.mark.ci

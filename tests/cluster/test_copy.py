@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from test_failures import fill
+from loads import fill
 
 COUNT = 20000
 

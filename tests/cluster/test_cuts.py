@@ -1,35 +1,18 @@
 """The network between nodes is cut, loses packets or is slow; clients still reach every node."""
-import contextlib
 import json
 import threading
 import time
 
 import pytest
 
-from lib import nets
-from lib.clusters import Cluster
+from accidents import cut_cluster
 from lib.mails import simple_mail
 from lib.waiting import wait_until
-from test_damage import STOPPED, fill_state, spoil_state, start_as_leader
-from test_failures import STALL_LIMIT, Tally, append, subjects
+from loads import STALL_LIMIT, Tally, append, subjects
+from repairs import STOPPED, fill_state, spoil_state, start_as_leader
 
 PAUSE_LIMIT = 5.0  # seconds, where nothing should be noticed; on a busy machine
 READY_LIMIT = 15.0  # without waiting for anybody to hand over to it
-
-
-@contextlib.contextmanager
-def cut_cluster(nodes=3, **kw):
-    """A cluster whose nodes are in network namespaces."""
-    net, why = nets.make(nodes)
-    if net is None:
-        pytest.skip("no network namespaces here: " + why)
-    c = Cluster(nodes, net=net, **kw)
-    try:
-        yield c
-        complaints = c.complaints()
-    finally:
-        c.end()
-    assert not complaints, complaints[:10]
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,5 @@
 """Damaged files. A log that lost its end: its other members have what is missing, and give it back.
 A state that cannot be read: its node says so, and is repaired or replaced."""
-import glob
 import os
 import re
 
@@ -8,14 +7,11 @@ import pytest
 
 from lib.clusters import OPS_LIMIT, OpsError
 from lib.logfiles import newest, used
-from lib.mails import simple_mail
 from lib.server import with_hooks
-from test_failures import append, subjects
+from loads import subjects
+from repairs import MAILS, STOPPED, fill, fill_state, spoil_state, start_as_leader
 
 NOT_HELD = "log is missing acknowledged entries"
-MAILS = 100
-COPIES = 40  # of all of them; more than one block of rows
-STOPPED = "partition stopped on this node"
 GOES_ON = "serving the partition without the entries that its log is missing"
 
 
@@ -29,11 +25,6 @@ def marks(c):
     """UIDVALIDITY and HIGHESTMODSEQ of INBOX."""
     raw = c.okay("STATUS INBOX (UIDVALIDITY HIGHESTMODSEQ)").one("STATUS").raw
     return [int(x) for x in re.findall(rb"(?:UIDVALIDITY|HIGHESTMODSEQ) (\d+)", raw)]
-
-
-def fill(c):
-    for i in range(MAILS):
-        append(c, simple_mail(subject="tally %d" % i))
 
 
 @pytest.fixture
@@ -89,35 +80,10 @@ def test_who_is_left_alone_goes_on_with_what_it_has(accepting):
         assert marks(c)[0] > before[0]  # nobody takes it for what there was
 
 
-def spoil_state(data):
-    """Some rows in the middle of its larger files. RocksDB finds out when it reads them."""
-    for path in glob.glob(os.path.join(data, "state", "*.sst")):
-        if os.path.getsize(path) > 32 << 10:
-            with open(path, "r+b") as f:
-                f.seek(os.path.getsize(path) // 2)
-                f.write(b"\xff" * 16)
-
-
-def fill_state(c):
-    """Enough for spoil_state(). The subjects."""
-    fill(c)
-    for _ in range(COPIES):
-        c.okay("COPY 1:%d INBOX" % MAILS)
-    return sorted(list(range(MAILS)) * (1 + COPIES))
-
-
 def lead_with_spoilt_state(cluster, account, node):
     cluster.ops("stop", "--node", node)
     spoil_state(cluster.data(node))
     start_as_leader(cluster, account, node)
-
-
-def start_as_leader(cluster, account, node):
-    cluster.start(node)
-    while (owner := cluster.owner(account.name)) != node:
-        cluster.wait_healthy()
-        cluster.ops("stop", "--node", owner)
-        cluster.start(owner)
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ from lib.damaged_store import contents, flip_record_length, manifest
 from lib.erasure import run_erase
 from lib.lost_bodies import scrub_now
 from lib.waiting import wait_until
-from test_scrub import stored
+from repairs import stored
 
 
 def no_current(data):

@@ -3,7 +3,7 @@ meanwhile is in one of the two folders, and only once."""
 import re
 import threading
 
-from test_failures import fill
+from loads import fill
 
 FOLDER = '"Deleted mail"'
 MAILS = 120

@@ -7,10 +7,11 @@ import time
 
 import pytest
 
+from accidents import mounted
 from lib.clusters import OpsError
 from lib.imapc import Closed, Lit
 from lib.mails import simple_mail
-from test_failures import STALL_LIMIT, Tally, append, subjects, timed
+from loads import STALL_LIMIT, Tally, append, subjects, timed
 
 LEFT = 1 << 20
 FULL_LIMIT = 120.0   # files that the log has already are filled first
@@ -19,13 +20,6 @@ CALM = 5.0           # a disk that is full stays full for so long
 ROOM_LIMIT = 120.0   # from a deletion on: promised
 NOTICED_LIMIT = 60.0
 AGAIN_LIMIT = 180.0  # RocksDB looks every 5 s; then the partitions come back
-
-
-def mounted(make_cluster, **disks):
-    try:
-        return make_cluster(**disks)
-    except OSError as e:
-        pytest.skip("such a disk cannot be mounted here: %s" % e)
 
 
 @pytest.fixture

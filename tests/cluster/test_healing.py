@@ -6,8 +6,8 @@ import pytest
 
 from lib.bitflips import LARGE, flip_in_mail
 from lib.waiting import wait_until
-from test_backup_of_one import ops
-from test_scrub import assert_repaired, reports, stored
+from node_commands import ops
+from repairs import assert_repaired, reports, stored
 
 
 def heals(cluster, node):

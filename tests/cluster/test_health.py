@@ -6,14 +6,13 @@ import subprocess
 import pytest
 
 import releases
+from accidents import cut_cluster, mounted
 from lib.clusters import ROOT
 from lib.mails import simple_mail
 from lib.server import binary
 from lib.waiting import wait_until
-from test_cuts import cut_cluster
-from test_disks import mounted
-from test_failures import append
-from test_status import partition, says, show  # noqa: F401 (a fixture)
+from loads import append
+from status_mock import partition, show
 from tidemark import cluster_state, node_reports, troubles
 
 LIMIT = 90.0  # seconds
@@ -265,7 +264,7 @@ def test_health_is_unknown_without_a_measurement(protocol, probes, why):
     (PROBES, [{"check": "readable", "what": "node 2: damaged data", "severity": "problem",
                "impact": "", "advice": "tidemark scrub", "since": None}],
      ["1 problem", "node 2: damaged data", "ops/scrub"])])
-def test_status_shows_what_another_machine_reports(says, probes, problems, lines):  # noqa: F811
+def test_status_shows_what_another_machine_reports(says, probes, problems, lines):
     rows = [{"id": node, "state": "member", "here": True, "address": "h:1", "protocol": 9}
             for node in (1, 2)]
     shown = show(says({
@@ -300,7 +299,7 @@ def lone_node(problems):
 @pytest.mark.parametrize("check, severity, called, action", [
     ("repaired", "warning", "", "ops/scrub"),  # only a warning in 0.12.0
     ("packs", "problem", "ops/tidemark", "ops/tidemark scrub")])
-def test_a_diagnosed_problem_is_also_in_the_json(says, check, severity, called,  # noqa: F811
+def test_a_diagnosed_problem_is_also_in_the_json(says, check, severity, called,
                                                  action):
     what = "node 1: something is damaged"
     shown = show(says(lone_node([{"check": check, "what": what, "impact": "None.", "since": None,
@@ -312,7 +311,7 @@ def test_a_diagnosed_problem_is_also_in_the_json(says, check, severity, called, 
     assert not status["healthy"] and status["why"] == [what]
 
 
-def test_a_node_without_a_diagnosis_is_not_healthy(says):  # noqa: F811
+def test_a_node_without_a_diagnosis_is_not_healthy(says):
     shown = show(says(lone_node(None)))
     assert shown.returncode == 3 and "it has sent no diagnosis" in shown.stderr, shown.stderr
     assert not json.loads(shown.stdout)["healthy"]

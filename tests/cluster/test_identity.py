@@ -1,57 +1,16 @@
 """Who a node is: copies of it, and strangers who know its ports."""
 import os
-import shutil
 import signal
 import subprocess
 import uuid
 
 import pytest
 
+from accidents import Copy
 from lib.ports import free_ports
-from test_failures import STALL_LIMIT, Tally, subjects
+from loads import STALL_LIMIT, Tally, subjects
 
 REFUSED = 78  # the exit code that systemd does not answer with another start
-
-
-class Copy:
-    """A copy of a node's directory, as a snapshot of its machine would have it, with its own
-    ports."""
-
-    def __init__(self, cluster, node, folder, copied=True):
-        """Not `copied`: other data are there already."""
-        self.cluster, self.folder = cluster, str(folder)
-        original = os.path.join(cluster.dir, "node%d" % node)
-        if copied:
-            self.copy(node, os.path.join(original, "mail"))
-        with open(os.path.join(original, "tidemarkd.yaml")) as f:
-            text = f.read().replace(os.path.join(original, "mail"), self.path("mail"))
-        before, self.imap = cluster.port(node), free_ports(10)[0]
-        for place in range(10):
-            text = text.replace(str(before + place), str(self.imap + place))
-        with open(self.path("tidemarkd.yaml"), "w") as f:
-            f.write(text)
-
-    def copy(self, node, mail):
-        paused = self.cluster.process_state("nodes", self.cluster.nodes[node]) == "up"
-        if paused:
-            self.cluster.pause(node)
-        shutil.copytree(mail, self.path("mail"))
-        if paused:
-            self.cluster.resume(node)
-
-    def path(self, name):
-        return os.path.join(self.folder, name)
-
-    def command(self, *options):
-        return [self.cluster.env["TIDEMARKD"], "--config", self.path("tidemarkd.yaml"),
-                *map(str, options)]
-
-    def run(self, *options):
-        """It ends by itself; its exit code and its log."""
-        r = subprocess.run(self.command(*options), env=self.cluster.env, timeout=90,
-                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                           stderr=subprocess.STDOUT, text=True)
-        return r.returncode, r.stdout
 
 
 def test_a_copy_of_a_running_node_is_stopped(cluster, tmp_path):

@@ -3,9 +3,9 @@ import os
 
 import pytest
 
+from lib.cold_backups import add_mail, wait_packed
 from lib.cold_stores import cold_section, file_store
-from test_cold_backup import add_mail, wait_packed
-from test_sorting import wait_for_index
+from lib.search_results import wait_for_index
 
 MAILS = 40  # their index needs several pieces
 

@@ -4,11 +4,11 @@ import threading
 import pytest
 
 import releases
+from lib.jmap_mail import Mail, wire
+from lib.jmap_mailboxes import make, paths, succeed
+from lib.jmap_races import MAILS, all_keywords, race, updater
+from lib.jmapc import Node
 from lib.server import binary
-from test_jmap_mail import Mail, wire
-from test_jmap_mailbox_set import make, paths, succeed
-from test_jmap_races import MAILS, all_keywords, race, updater
-from test_jmap_takeover import Node
 
 
 def race_on(cluster, account, nodes):

@@ -7,9 +7,9 @@ from email import message_from_bytes
 import pytest
 
 from lib.jmap_sender import Sender
+from lib.jmapc import Node
 from lib.smtp_relay import Relay
 from lib.waiting import wait_until
-from test_jmap_takeover import Node
 
 pytestmark = pytest.mark.slow
 

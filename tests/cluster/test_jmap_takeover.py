@@ -5,21 +5,13 @@ import time
 import pytest
 
 from lib.imapc import Lit
-from lib.jmapc import CORE, MAIL, Jmap
-from test_jmap_changes import state_of
-from test_jmap_mail import Mail, append, letter
-from test_jmap_shared import Shared
-from test_jmap_ways import Phone, furnish
+from lib.jmap_mail import Mail, append, letter
+from lib.jmap_sharing import Shared
+from lib.jmap_sync import Phone, furnish, state_of
+from lib.jmapc import CORE, MAIL, Jmap, Node
 
 LIMIT = 60.0  # seconds; a takeover on a busy machine
 LARGE = b"Subject: large\r\n\r\n" + b"".join(b"%08d\r\n" % n for n in range(400000))
-
-
-class Node:
-    """One of a cluster, as Jmap wants it."""
-
-    def __init__(self, cluster, number):
-        self.host, self.ports = "127.0.0.1", {"jmap": cluster.port(number, "jmap")}
 
 
 class Program:

@@ -2,7 +2,8 @@
 import random
 
 from lib.imapc import quote
-from test_notify import ALL_OF_OTHERS, BOTH, Known, append, do_something, hear, settle, statuses
+from lib.notifications import (ALL_OF_OTHERS, BOTH, Known, append, do_something, hear, settle,
+                               statuses)
 
 
 def test_a_client_that_only_listens_misses_nothing(cluster, seed):

@@ -7,10 +7,9 @@ from lib.bitflips import SMALL, append_all, random_mail
 from lib.cold_commands import health_problems, wait_packed
 from lib.cold_stores import S3Mock, cold_section, flipped
 from lib.lost_bodies import assert_served
-from lib.packing import DAILY, packs, total
+from lib.packing import DAILY, packs, set_section, total
 from lib.replicas import assert_identical
 from lib.waiting import wait_until
-from test_cold_packing import set_section
 
 
 @pytest.mark.ci

@@ -10,93 +10,13 @@ import time
 
 import pytest
 
-from lib import imapc, machines
 from lib.clusters import ROOT
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from lib.server import binary
-from test_failures import STALL_LIMIT, Tally, subjects
+from loads import STALL_LIMIT, Tally, subjects
+from sites import SETTLE_LIMIT, token_said, wait_for_metric
 
-PATH = ROOT + "/ops:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-SETTLE_LIMIT = 120.0
-SH_LIMIT = 300.0  # seconds; one call of ops/node
 LOCK_OUT_LIMIT = 600.0  # each step waits for all machines, and etcd restarts twice
-
-
-def program():
-    """Not the one with ASan, if there is a choice: the unit's hardening is tested, too, and that
-    leaves ASan hardly anything to work with."""
-    debug = os.path.join(ROOT, "build", "debug", "tidemarkd")
-    return debug if os.path.exists(debug) else binary()
-
-
-class Site:
-    """Machines with this directory on each, and ops/tidemark to handle them."""
-
-    def __init__(self, count, init):
-        self.machines = machines.Machines(count, init, [ROOT, os.path.dirname(program())])
-        self.clients = []
-
-    def sh(self, number, command, fails=False, limit=SH_LIMIT):
-        """What a login on the machine says to a line of shell; both streams."""
-        r = self.machines[number].try_run(["bash", "-c", command], cwd=ROOT, limit=limit,
-                                          env={"TIDEMARKD": program(), "PATH": PATH,
-                                               "ETCD_BIN": ROOT + "/build/etcd/usr/bin"})
-        assert (r.returncode != 0) == fails, "%s on machine %d: %s\n%s" % (
-            command, number, r.stdout[-3000:], self.journal(number))
-        return r.stdout
-
-    def journal(self, number):
-        return self.machines[number].try_run(
-            ["sh", "-c", "journalctl -q --no-pager -n 40; "
-             "tail -n 20 /root/mail.log /var/log/tidemark/*"]).stdout
-
-    def status(self, number):
-        return json.loads(self.sh(number, "ops/node status --quiet").splitlines()[-1])
-
-    def wait_healthy(self, number, nodes, limit=SETTLE_LIMIT):
-        """All of them, with all copies that there may be."""
-        end = time.monotonic() + limit
-        while True:
-            s = self.status(number)
-            if s["healthy"] and {n["id"] for n in s["nodes"]} == set(nodes):
-                return s
-            assert time.monotonic() < end, (s["why"], s["nodes"], s["etcd"])
-            time.sleep(0.5)
-
-    def outside(self):
-        return machines.network_of(self.machines.network)
-
-    def connect(self, number, name="joe", password="plum-tree-42x"):
-        """As a mail program does: TLS, from elsewhere."""
-        with self.outside():
-            c = imapc.Client(self.machines[number].address, 993, tls=imapc.insecure_tls(),
-                             timeout=60)
-        self.clients.append(c)
-        c.login(name, password)
-        return c
-
-    def end(self):
-        for c in self.clients:
-            c.close()
-        self.machines.end()
-
-
-@pytest.fixture
-def make_site():
-    made = []
-
-    def make(count, init):
-        if not os.path.exists(program()):
-            pytest.skip("%s is not built" % program())
-        try:
-            made.append(Site(count, init))
-        except machines.NoMachines as e:
-            pytest.skip("no machines here: %s" % e)
-        return made[-1]
-    yield make
-    for s in made:
-        s.end()
 
 
 def example():
@@ -333,11 +253,6 @@ def test_another_machine_becomes_a_member_of_etcd(make_site):
     t.end()
 
 
-def wait_for_metric(site, number, line):
-    site.sh(number, "timeout 60 sh -c 'until curl -s localhost:1080/metrics | grep -x \"%s\"; do "
-            "sleep 0.5; done'" % line)
-
-
 def kill_node(site, number):
     """Its machine and its member of etcd go on."""
     site.sh(number, "systemctl kill -s KILL tidemarkd; systemctl stop tidemarkd")
@@ -427,17 +342,6 @@ def test_a_machine_changes_its_address(make_site):
     assert "they can reach it at 192.168.77.3:" in " ".join(site.status(3)["why"])
     site.sh(3, change % "10.0.0.3" + "systemctl restart tidemarkd")
     s = site.wait_healthy(1, [1, 2, 3], MEMBER_LIMIT)
-
-
-def token_said(site, number, running):
-    """What a command that goes on meanwhile has written to /root/said."""
-    end = time.monotonic() + SH_LIMIT
-    while True:
-        said = site.machines[number].try_run(["cat", "/root/said"]).stdout
-        if '{"tokens":["' in said:
-            return json.loads(said)["tokens"][0]
-        assert not running.done() and time.monotonic() < end, running.result()
-        time.sleep(0.2)
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from lib.clusters import held, spread
-from test_failures import STALL_LIMIT, Tally, fill, subjects
+from loads import STALL_LIMIT, Tally, fill, subjects
 
 PARTITIONS = 16
 DELETED = re.compile(r'surplus replica deleted" partition=(\d+)')
@@ -93,7 +93,6 @@ def test_a_former_member_comes_back_when_it_is_needed(make_cluster):
     t.end()
     for n in (x, back):
         assert subjects(c.connect(n, a, select="INBOX")) == t.done
-
 
 
 @pytest.mark.ci

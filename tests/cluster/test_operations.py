@@ -12,7 +12,7 @@ from lib.clusters import ROOT, Cluster, OpsError
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.returning_client import ReturningClient
-from test_failures import Tally, subjects
+from loads import Tally, subjects
 
 HAND_OVER_LIMIT = 15.0  # seconds; on a busy machine. The target of an idle one is 0.1
 

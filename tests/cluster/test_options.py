@@ -5,7 +5,7 @@ import pytest
 
 from lib.imapc import Closed, Lit
 from lib.mails import simple_mail
-from test_failures import STALL_LIMIT, Tally, append, subjects
+from loads import STALL_LIMIT, Tally, append, subjects
 
 ALONE_LIMIT = 90.0    # after 30 s alone a partition is read-only
 REPLACE_LIMIT = 90.0

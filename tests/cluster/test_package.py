@@ -11,8 +11,8 @@ import pytest
 from lib import machines
 from lib.clusters import ROOT
 from lib.server import with_hooks
-from test_failures import STALL_LIMIT, Tally, subjects
-from test_machines import Site, program
+from loads import STALL_LIMIT, Tally, subjects
+from sites import Site, program
 
 OLD, NEW = 9, 10  # protocols of the release before, and of this one
 

@@ -8,9 +8,9 @@ import pytest
 from lib.bitflips import run_script
 from lib.cold_commands import health_problems
 from lib.imapc import Lit
+from lib.jmapc import Node
 from lib.push_service import Device, PushService, push_section
 from lib.waiting import wait_until
-from test_jmap_takeover import Node
 
 
 @pytest.fixture

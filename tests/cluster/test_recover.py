@@ -9,6 +9,7 @@ import unittest.mock
 
 import pytest
 
+from accidents import empty_etcd, without
 from lib import imapc
 from lib.clusters import OpsError
 from lib.imapc import Lit
@@ -17,17 +18,6 @@ from lib.server import Server
 from tidemark import recovery
 from tidemark.cluster_state import Cluster
 from tidemark.messages import Trouble
-
-
-def empty_etcd(cluster):
-    """It runs again, and holds nothing."""
-    for e in cluster.status()["etcd"]:
-        if e["state"] != "down":
-            cluster.etcd_signal(e["id"], signal.SIGKILL)
-            cluster.wait_gone(e["pid"])
-        shutil.rmtree(os.path.join(cluster.dir, "etcd", str(e["id"]), "data"))
-    for e in cluster.said["etcd"]:
-        cluster.ops("start", "--etcd", e["id"])
 
 
 def accounts(cluster, count=8):
@@ -48,11 +38,6 @@ def seen(cluster, account, node):
     codes = r.codes()
     return tuple(int(codes[c][0]) for c in ("UIDVALIDITY", "HIGHESTMODSEQ", "UIDNEXT")) + (
         r.one("EXISTS").number,)
-
-
-def without(node):
-    return lambda s: all(node != p["leader"] and node not in p["followers"]
-                         for p in s["partitions"])
 
 
 def stop(cluster, node, number):

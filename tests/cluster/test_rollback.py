@@ -3,19 +3,18 @@ import glob
 import os
 import re
 import shutil
-import signal
 import subprocess
 import time
 
 import pytest
 
 import releases
+from accidents import copy_disk, kill, put_back, without
 from lib.clusters import ROOT
 from lib.erasure import run_erase
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.server import Server, binary
-from test_recover import without
 
 PARTITIONS = 3
 ALONE_SECONDS = 30  # R13
@@ -62,28 +61,6 @@ class Mail:
 
 def items(cluster, node):
     return sorted(glob.glob(cluster.data(node) + "/aside/*-discarded-p*/data"))
-
-
-def copy_disk(cluster, node):
-    runs = node in cluster.up()
-    if runs:
-        cluster.pause(node)
-    shutil.copytree(cluster.data(node), cluster.data(node) + ".copy",
-                    ignore=shutil.ignore_patterns("reserve"))
-    if runs:
-        cluster.resume(node)
-
-
-def put_back(cluster, node):
-    shutil.rmtree(cluster.data(node))
-    os.rename(cluster.data(node) + ".copy", cluster.data(node))
-
-
-def kill(cluster, *nodes):
-    for n in nodes:
-        cluster.signal(n, signal.SIGKILL)
-    for n in nodes:
-        cluster.wait_gone(cluster.nodes[n]["pid"])
 
 
 def stop(cluster, node):

@@ -7,51 +7,16 @@ import threading
 
 import pytest
 
-from lib.bitflips import (KINDS, LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
-                          flip_anywhere, flip_in_mail, random_mail, scrub, write_to_files)
+from lib.bitflips import (KINDS, LARGE, SMALL, append_all, bodies, files, flip, flip_anywhere,
+                          flip_in_mail, random_mail, scrub)
 from lib.imapc import Lit
 from lib.server import with_hooks
 from lib.waiting import wait_until
+from repairs import assert_repaired, reports, stored
 
 
 def versions(cluster):
     return [p["version"] for p in cluster.status()["partitions"]]
-
-
-def reports(cluster, node=1):
-    return cluster.admin(node).checked("GET", "/scrub")["nodes"]
-
-
-def stored(cluster, rng, sizes):
-    """Returns a new account and its messages, which are in the files of all nodes."""
-    account, mails = cluster.account(), [random_mail(rng, size) for size in sizes]
-    append_all(cluster.connect(1, account), mails)
-    wait_until(lambda: not any(any((p["lag"] or {}).values())
-                               for p in cluster.status()["partitions"]))
-    for n in cluster.ids():
-        def has_last_mail():
-            write_to_files(cluster.admin(n))
-            return any(mails[-1][-60:-30] in open(path, "rb").read() for kind in KINDS[1:]
-                       for path in files(cluster.data(n), kind))
-        wait_until(has_last_mail)
-    return account, mails
-
-
-def assert_repaired(cluster, expected):
-    """`expected`: pairs of an account and its messages."""
-    _, nodes = scrub(cluster.admin(1), "--now")
-    assert len(nodes) == 3
-    _, again = scrub(cluster.admin(2), "--now")
-    assert [n["found"] for n in again] == [n["found"] for n in nodes]
-    cluster.wait_healthy()
-    for account, mails in expected:
-        assert bodies(cluster.connect(1, account)) == mails
-    cluster.close_clients()
-    for n in cluster.ids():
-        cluster.kill(n)
-    for n in cluster.ids():
-        assert_consistent(cluster.data(n))
-    return nodes
 
 
 def test_each_node_has_other_damaged_messages(make_cluster):

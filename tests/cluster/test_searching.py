@@ -4,11 +4,10 @@ import random
 
 import pytest
 
+from accidents import copy_disk, kill, put_back, without
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from test_recover import without
-from test_rollback import copy_disk, kill, put_back
-from test_sorting import wait_for_index
+from lib.search_results import wait_for_index
 
 WORDS = ("alpha", "beta", "gamma", "delta", "設定", "встреча")
 

@@ -8,14 +8,10 @@ import time
 import pytest
 
 from lib.clusters import ROOT
-from lib.imapc import Closed, Lit
+from lib.imapc import Closed, Lit, box_of
 from lib.mails import simple_mail
 
 LIMIT = 60.0  # seconds; a takeover on a busy machine
-
-
-def box_of(owner, mailbox="Box"):
-    return '"Other Users/%s/%s"' % (owner.name, mailbox)
 
 
 def listed(c):

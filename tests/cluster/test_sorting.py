@@ -5,10 +5,8 @@ import time
 
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from test_context import Result
-from test_multisearch import found
+from lib.search_results import TAKEOVER_LIMIT, Result, found, wait_for_index
 
-LIMIT = 60.0  # seconds; a takeover on a busy machine
 MAILS = 60
 
 
@@ -51,18 +49,9 @@ class Asker(threading.Thread):
             raise self.error
 
 
-def wait_for_index(cluster, least):
-    """Each node has read so many mails, so that the next leader has them, too."""
-    end = time.monotonic() + LIMIT
-    for n in cluster.up():
-        while cluster.admin(n).metrics()["tidemark_search_index_messages"] < least:
-            assert time.monotonic() < end
-            time.sleep(0.1)
-
-
 def follow(c, results):
     """What they are told must lead to what a new search finds."""
-    end = time.monotonic() + LIMIT
+    end = time.monotonic() + TAKEOVER_LIMIT
     while True:
         untagged = c.okay("NOOP").untagged
         for r in results:
@@ -104,7 +93,7 @@ def test_order_threads_and_results_through_the_death_of_the_leader(cluster):
     writer.okay("STORE 2:4 +FLAGS (\\Deleted)")
     writer.okay("EXPUNGE")
     follow(c, results)
-    before, end = asker.done, time.monotonic() + LIMIT
+    before, end = asker.done, time.monotonic() + TAKEOVER_LIMIT
     while asker.done < before + 2 and asker.is_alive():
         assert time.monotonic() < end
         time.sleep(0.05)

@@ -11,7 +11,6 @@ from lib.clusters import Account
 from lib.consoles import open_as_operator
 from lib.standbys import LISTEN, PASSWORD, Link, Site, Traffic, add_users, inboxes, standby_port
 from lib.waiting import wait_until
-from test_machines import make_site  # noqa: F401
 
 
 @pytest.fixture
@@ -108,7 +107,7 @@ def test_the_console_shows_the_lag(sites, tmp_path):
 
 
 @pytest.mark.slow
-def test_two_machines_switch_there_and_back_and_survive_a_disaster(make_site):  # noqa: F811
+def test_two_machines_switch_there_and_back_and_survive_a_disaster(make_site):
     site = make_site(2, "systemd")
 
     def last_line(number, command):

@@ -1,42 +1,12 @@
 """What ops/status makes of what nodes say; no cluster is needed."""
-import http.server
 import json
-import os
 import re
-import subprocess
-import threading
 import time
 
 import pytest
 
-from lib.clusters import ROOT
+from status_mock import partition, show
 from tidemark import cluster_state, cluster_wait, node_reports
-
-MODULES = os.path.join(ROOT, "ops", "python")
-
-
-@pytest.fixture
-def says():
-    """says(JSON) -> HOST:PORT of an admin port; or {PAGE: JSON}, if a node says more."""
-    made = []
-
-    def make(said):
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                page = said.get(self.path) if "/cluster" in said else said
-                self.send_response(404 if page is None else 200)
-                self.end_headers()
-                self.wfile.write(json.dumps(page).encode())
-
-            def log_message(self, *_):
-                pass
-        made.append(http.server.HTTPServer(("127.0.0.1", 0), Handler))
-        threading.Thread(target=made[-1].serve_forever, daemon=True).start()
-        return "127.0.0.1:%d" % made[-1].server_port
-    yield make
-    for s in made:
-        s.shutdown()
-        s.server_close()
 
 
 def row(node, state="member"):
@@ -86,12 +56,6 @@ def test_a_drain_that_was_taken_back_ends(says, monkeypatch):
     assert "node 2 is not being drained" in wait(nodes, "off:2", 60)
 
 
-def partition(number, leader, followers, state):
-    """As node 1 tells it."""
-    return {"id": number, "version": 1, "leader": leader, "followers": followers, "state": state,
-            "role": "leader" if leader == 1 else "follower"}
-
-
 @pytest.fixture
 def cut_line(says):
     """Machine 1 does not hear machine 2, which runs; machine 3 hears both."""
@@ -110,21 +74,6 @@ def test_a_line_that_is_cut_makes_no_node_dead(cut_line):
     said, _ = cluster_state.status({"nodes": nodes, "etcd": []})
     assert said["why"] == ["node 1 and node 2 cannot reach each other, but node 3 can reach both: "
                            "check the network link"]
-
-
-SHOW = """import json, sys
-from tidemark import messages, options, status
-messages.run(lambda: status.main(options.Display(quiet="--json" in sys.argv),
-                                 status.Source(lambda: json.loads(sys.argv[1]), of=sys.argv[2])))"""
-
-
-def show(admin, *options, **env):
-    """As ops/node calls it."""
-    processes = '{"nodes":[],"etcd":[{"id":"one","client":"https://10.0.0.1:7147"}]}'
-    return subprocess.run(
-        ["python3", "-c", SHOW, processes, admin, *options],
-        env={**os.environ, "ME": "ops/node", **env, "PYTHONPATH": MODULES}, text=True,
-        capture_output=True, timeout=60)
 
 
 def test_what_is_wrong_is_said_with_the_command_that_mends_it(cut_line):

@@ -10,7 +10,7 @@ from lib.clusters import ROOT
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.waiting import wait_until
-from test_machines import make_site, token_said, wait_for_metric  # noqa: F401
+from sites import token_said, wait_for_metric
 
 LIMIT = 180.0
 PASSWORD = "plum-tree-42x"
@@ -21,7 +21,7 @@ TAKE_OVER = "tidemark node take-over --other-is-off"
 
 
 @pytest.fixture(name="begin")
-def begin_fixture(make_site):  # noqa: F811
+def begin_fixture(make_site):
     def begin(count, init="systemd", options=""):
         site = make_site(count, init)
         site.sh(1, "tidemark node init --advertise 10.0.0.1 --partitions 4 " + options)

@@ -9,9 +9,9 @@ import pytest
 
 from lib.imapc import Lit
 from lib.mails import simple_mail
+from lib.notifications import BOTH, hear, statuses
 from lib.popc import Pop
 from lib.ports import free_ports
-from test_notify import BOTH, hear, statuses
 
 ATTACHMENT_BYTES = 3 << 20  # more than the sockets and windows on its way hold
 COPIES = 6

@@ -5,14 +5,13 @@ from types import SimpleNamespace
 import pytest
 
 import releases
+from accidents import empty_etcd
 from lib import replicas
 from lib.clusters import OpsError
-from lib.imapc import Lit
+from lib.imapc import Lit, box_of
 from lib.mails import simple_mail
 from lib.server import binary
-from test_failures import STALL_LIMIT, Tally, subjects
-from test_recover import empty_etcd
-from test_sharing import box_of
+from loads import STALL_LIMIT, Tally, subjects
 
 NOW = 10  # the protocol that this version speaks
 

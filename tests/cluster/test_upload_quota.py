@@ -3,10 +3,9 @@ import random
 
 import pytest
 
+from lib.jmap_mail import Mail, exists
+from lib.jmapc import Node
 from lib.waiting import wait_until
-from test_jmap_mail import Mail
-from test_jmap_takeover import Node
-from test_jmap_uploads import exists
 
 pytestmark = pytest.mark.slow
 

@@ -5,11 +5,9 @@ import subprocess
 
 import pytest
 
-pytest.register_assert_rewrite("projects")
-
-from engine import HOME, Engine  # noqa: E402
-from lib import machines  # noqa: E402
-from projects import Internet  # noqa: E402
+from engine import HOME, Engine
+from lib import machines
+from projects import Internet
 
 
 @pytest.fixture(scope="session")

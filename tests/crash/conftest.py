@@ -4,22 +4,16 @@ A folder with an account and mailboxes is prepared once; each test gets a copy o
 set: more rounds.
 """
 import os
-import re
 import shutil
 import subprocess
 import tempfile
-import time
 
 import pytest
 
 import book
-from lib.server import Server, binary, with_hooks  # noqa: F401 (the tests take it from here)
-
-EXTRA = "partitions: 4\n"
-
-
-def long_run():
-    return bool(os.environ.get("TIDEMARK_LONG"))
+from checks import EXTRA
+from full_disks import SIZE
+from lib.server import Server, binary
 
 
 @pytest.fixture(scope="session")
@@ -53,34 +47,15 @@ def make_server(template):
         shutil.rmtree(s.folder, ignore_errors=True)
 
 
-def check_store(server):
-    """(exit code, findings and the last line) of --check-store; the server is stopped."""
-    checker = os.environ.get("TIDEMARK_CHECKER") or binary()
-    r = subprocess.run([checker, "--check-store", server.data], stdout=subprocess.PIPE,
-                       stderr=subprocess.STDOUT, text=True, timeout=120)
-    return r.returncode, r.stdout
-
-
-def consistent(server):
-    code, text = check_store(server)
-    assert code == 0 and "\n0 findings" in "\n" + text, text[-3000:]
-
-
-def bodies(server):
-    """How many bodies are stored; the server is stopped."""
-    code, text = check_store(server)
-    assert code == 0, text[-3000:]
-    return int(re.search(r"(\d+) bodies", text).group(1))
-
-
-def errors(server):
-    return [line for line in server.logs if "level=error" in line]
-
-
-def says_error(server, what=""):
-    """It says, or will have said in a moment, an error with these words: what it wrote before it
-    answered a client may still be on its way through the thread that reads its log."""
-    end = time.monotonic() + 30.0
-    while not any(what in line for line in errors(server)) and time.monotonic() < end:
-        time.sleep(0.02)
-    return any(what in line for line in errors(server))
+@pytest.fixture
+def small_disk(request):
+    size = getattr(request, "param", SIZE)
+    where = tempfile.mkdtemp(prefix="tidemark-disk-")
+    r = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%d" % size, "none", where],
+                       stderr=subprocess.PIPE, text=True)
+    if r.returncode != 0:
+        os.rmdir(where)
+        pytest.skip("a small tmpfs cannot be mounted here: " + r.stderr.strip())
+    yield where
+    subprocess.run(["umount", "-l", where], check=True)
+    os.rmdir(where)

@@ -6,8 +6,9 @@ import time
 import pytest
 
 import book
-from conftest import consistent, with_hooks
+from checks import consistent
 from lib.imapc import Client, Closed, Lit
+from lib.server import with_hooks
 from lib.variants import ci
 
 LIMIT = 60.0

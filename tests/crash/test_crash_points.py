@@ -9,8 +9,8 @@ import time
 import pytest
 
 import book as books
-from conftest import consistent, with_hooks
-from lib.server import ROOT
+from checks import consistent
+from lib.server import ROOT, with_hooks
 
 VISIT_LIMIT = 180.0
 # Not in every batch: a cut comes once a second, a forced flush at the end, recovery at the start.

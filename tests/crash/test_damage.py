@@ -7,9 +7,10 @@ import signal
 import pytest
 
 import book as books
-from conftest import consistent, errors, says_error, with_hooks
+from checks import consistent, errors, says_error
 from lib import bitflips, imapc
 from lib.logfiles import newest, used
+from lib.server import with_hooks
 from lib.variants import ci
 from lib.waiting import wait_until
 

@@ -1,9 +1,6 @@
 """A full disk: changes are refused with certainty, reads go on, and it recovers by itself."""
-import contextlib
 import itertools
 import os
-import subprocess
-import tempfile
 import threading
 import time
 from types import SimpleNamespace
@@ -11,70 +8,19 @@ from types import SimpleNamespace
 import pytest
 
 import book as books
-from conftest import EXTRA, consistent
+from checks import EXTRA, consistent
+from full_disks import FULL_LIMIT, RESUME_LIMIT, SIZE, fill, fill_until_full, is_full
 from lib import dovecots, erasure, imapc, lmtpc, moves
 from lib.imapc import Lit
+from lib.jmap_mail import Mail, append, letter
+from lib.jmap_sharing import Shared
 from lib.ports import free_ports
+from lib.traces import deliver, trace
 from lib.waiting import wait_until
-from test_jmap_mail import Mail, append, letter
-from test_jmap_shared import Shared
-from test_trace import deliver, trace
 
-SIZE = 300 * 1024 * 1024
-LEFT = 1024 * 1024
-RESUME_LIMIT = 120.0  # it takes some seconds; the rest is for a slow machine
 STOP_LIMIT = 90.0     # it takes some 7 s
-FULL_LIMIT = 240.0
 CALM = 10.0           # a disk that is full stays full for so long
 FREED_LIMIT = 300.0   # what is deleted is kept for a minute, and its files go some time later
-
-
-@pytest.fixture
-def small_disk(request):
-    size = getattr(request, "param", SIZE)
-    where = tempfile.mkdtemp(prefix="tidemark-disk-")
-    r = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%d" % size, "none", where],
-                       stderr=subprocess.PIPE, text=True)
-    if r.returncode != 0:
-        os.rmdir(where)
-        pytest.skip("a small tmpfs cannot be mounted here: " + r.stderr.strip())
-    yield where
-    subprocess.run(["umount", "-l", where], check=True)
-    os.rmdir(where)
-
-
-def fill(where):
-    """A file that leaves LEFT bytes."""
-    path = os.path.join(where, "ballast")
-    with open(path, "wb") as f:
-        while os.fstat(f.fileno()).st_size == 0:
-            st = os.statvfs(where)
-            try:
-                os.posix_fallocate(f.fileno(), 0, st.f_bavail * st.f_frsize - LEFT)
-            except OSError:  # the server was faster
-                os.ftruncate(f.fileno(), 0)
-    return path
-
-
-def is_full(server):
-    return server.admin.metrics()["tidemark_log_full"] == 1
-
-
-def fill_until_full(server, where):
-    """Also takes the space that the server frees before it notices, such as preallocated blocks."""
-    path = fill(where)
-
-    def top_up():
-        st = os.statvfs(where)
-        freed = st.f_bavail * st.f_frsize - LEFT
-        if is_full(server):
-            return True
-        if freed > 0:
-            with open(path, "r+b") as f, contextlib.suppress(OSError):
-                os.posix_fallocate(f.fileno(), os.path.getsize(path), freed)
-        return False
-    wait_until(top_up, limit=FULL_LIMIT)
-    return path
 
 
 def append_all(server, load, ends):

@@ -5,7 +5,8 @@ import signal
 
 import pytest
 
-from conftest import consistent, with_hooks
+from checks import consistent
+from lib.server import with_hooks
 from lib.waiting import wait_until
 
 PAGE = "/domains/example.org"

@@ -8,9 +8,9 @@ import time
 import pytest
 
 import book as books
-from conftest import consistent, says_error, with_hooks
+from checks import consistent, says_error
 from lib.imapc import Lit
-from lib.server import ROOT
+from lib.server import ROOT, with_hooks
 from lib.waiting import wait_until
 
 LOAD_LIMIT = 180.0  # seconds, until a busy machine has come to the point

@@ -4,12 +4,10 @@ import random
 
 import pytest
 
+from full_disks import RESUME_LIMIT, fill_until_full, is_full
+from lib.backups import Place
 from lib.bitflips import LARGE, append_all, bodies, files, random_mail
 from lib.waiting import wait_until
-from test_backup import Place
-from test_disk_full import RESUME_LIMIT, fill_until_full, is_full, small_disk
-
-__all__ = ["small_disk"]
 
 
 @pytest.mark.ci

@@ -10,7 +10,7 @@ import time
 import pytest
 
 import book as books
-from conftest import consistent, long_run
+from checks import consistent, long_run
 
 STORE_CHECKED_EVERY = 3  # kills
 KINDS = {"append", "append_many", "deliver", "move", "flag", "tree"}

@@ -6,7 +6,7 @@ import random
 import uuid
 
 from lib.imapc import Client
-from test_model import Run, Session
+from lib.mailbox_model import Run, Session
 
 
 def connect(server, name):

@@ -6,11 +6,12 @@ import signal
 
 import pytest
 
-from conftest import consistent, with_hooks
+from checks import consistent
 from lib.bitflips import LARGE, SMALL, append_all, bodies, random_mail
 from lib.cold_commands import wait_packed
 from lib.cold_stores import file_store
 from lib.packing import Node
+from lib.server import with_hooks
 from lib.variants import slow
 from lib.waiting import wait_until
 

@@ -5,8 +5,9 @@ import signal
 
 import pytest
 
-from conftest import consistent, with_hooks
+from checks import consistent
 from lib.imapc import Client
+from lib.server import with_hooks
 from lib.waiting import wait_until
 
 OLD, NEW = "joe@old.example", "jim@new.example"

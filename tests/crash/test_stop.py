@@ -10,9 +10,10 @@ import time
 import pytest
 
 import book as books
-from conftest import consistent, long_run, with_hooks
+from checks import consistent, long_run
 from lib import imapc, lmtpc
 from lib.imapc import Lit
+from lib.server import with_hooks
 from lib.waiting import wait_until
 
 STOP_LIMIT = 60.0  # seconds, on a busy machine under ASan, where the last flush takes its time

@@ -4,7 +4,7 @@ import time
 import pytest
 
 import book
-from conftest import bodies, consistent
+from checks import bodies, consistent
 from lib.waiting import wait_until
 
 MB = 1024 * 1024

@@ -2,6 +2,7 @@
 in files, and a clock that can be shifted."""
 import atexit
 import functools
+import json
 import os
 import random
 import shutil
@@ -10,9 +11,10 @@ import struct
 import subprocess
 import tempfile
 
+from lib import imapc
 from lib.cold_stores import await_packing
 from lib.imapc import Lit
-from lib.server import ROOT
+from lib.server import ROOT, binary
 
 DAY = 86400
 PIECE = 8  # letters
@@ -126,3 +128,37 @@ class Clock:
     def set_ahead(self, days):
         with open(self.path, "r+b") as f:
             f.write(struct.pack("q", int(days * DAY)))
+
+
+def log_in(node, name, create=True):
+    if create:
+        node.admin.add(name, "pw")
+    c = imapc.Client(node.host, node.ports["imap"])
+    c.login(name, "pw")
+    return c
+
+
+def restart(node):
+    """A clean stop also writes all rows and words to their files."""
+    assert node.stop() == 0
+    node.start()
+
+
+def back_up(node, vault):
+    """Returns the contents of the new backup's files, in a folder."""
+    subprocess.run([os.path.join(ROOT, "ops", "backup"), "--to", vault, "--admin",
+                    "127.0.0.1:%d" % node.ports["admin"]], check=True, capture_output=True,
+                   env=dict(os.environ, TIDEMARKD=binary()))
+    share, = vault.glob("node*")
+    run = max((share / "runs").iterdir())
+    folder = vault.with_name(run.stem)
+    folder.mkdir()
+    for name, (file, *_) in json.loads(run.read_text())["files"].items():
+        os.link(share / "files" / file[:2] / file, folder / name.replace("/", "-"))
+    return folder
+
+
+def erase(node, name, *options):
+    done = run_erase(node.admin, name, *options)
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout)["done"] == "erased"

@@ -827,3 +827,7 @@ def utf7(name):
         else:
             run += ch
     return out + flush()
+
+
+def box_of(owner, mailbox="Box"):
+    return '"Other Users/%s/%s"' % (owner.name, mailbox)

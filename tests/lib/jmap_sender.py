@@ -87,3 +87,12 @@ class Sender:
 def envelope(sender: str, *recipients: str) -> dict[str, Any]:
     return {"mailFrom": {"email": sender, "parameters": None},
             "rcptTo": [{"email": r, "parameters": None} for r in recipients]}
+
+
+def begin_sending(who, wish, **more):
+    """The connection, whose answer is not read."""
+    c = Jmap(who.server, who.name, who.password)
+    c.http.request("POST", "/jmap/api", json.dumps({"using": who.using, "methodCalls": [[
+        "EmailSubmission/set", {"accountId": who.id, "create": {"k": wish}, **more}, "0"]]}),
+        {**c.headers, "Content-Type": "application/json"})
+    return c.http.sock

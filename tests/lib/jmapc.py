@@ -80,3 +80,28 @@ def jmap_server():
     yield s
     assert s.stop() == 0
     s.remove()
+
+
+class Events:
+    """An endless answer; each event is a dict of its fields."""
+
+    def __init__(self, program, types="*", after="no", last=None):
+        headers = dict(program.headers, **({"Last-Event-ID": last} if last else {}))
+        program.http.request("GET", "/jmap/events?types=%s&closeafter=%s&ping=30"
+                             % (types, after), headers=headers)
+        self.answer = program.http.getresponse()
+        assert self.answer.status == 200
+
+    def next(self):
+        fields = {}
+        while line := self.answer.readline().decode().rstrip("\n"):
+            name, _, value = line.partition(": ")
+            fields[name] = value
+        return fields
+
+
+class Node:
+    """A node of a cluster, with the attributes that Jmap needs."""
+
+    def __init__(self, cluster, number):
+        self.host, self.ports = "127.0.0.1", {"jmap": cluster.port(number, "jmap")}

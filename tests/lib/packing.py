@@ -1,7 +1,10 @@
 """packing.py: a server whose stores the test configures, and what nodes report about packing."""
+import os
+import random
 import signal
 
 from lib import imapc
+from lib.bitflips import append_all, random_mail
 from lib.cold_commands import node_reports
 from lib.cold_stores import cold_section
 from lib.server import Server
@@ -10,6 +13,7 @@ from lib.waiting import wait_until
 HEARTBEAT_BYTES = 24
 DAILY = {"min-age": 0, "min-size": 0}
 FAST = DAILY | {"round": "100ms"}
+ROUNDS = DAILY | {"round": "500ms"}
 
 
 class Node(Server):
@@ -57,3 +61,29 @@ def wait_rounds(mock, count):
     """Waits for so many listings, of which each round of each partition makes one."""
     target = mock.requests["LIST"] + count
     wait_until(lambda: mock.requests["LIST"] >= target)
+
+
+def reload_with(server, section):
+    server.extra = "partitions: 2\n" + section
+    server.write_config()
+    server.logs.clear()
+    server.signal(signal.SIGHUP)
+    server.wait_log('msg="reloaded"')
+
+
+def store_mails(node, *sizes):
+    mails = [random_mail(random, size) for size in sizes]
+    append_all(node.connect(), mails)
+    return mails
+
+
+def set_section(cluster, node, section):
+    """Replaces the node's `cold:` section, and reloads it."""
+    path = os.path.join(cluster.dir, "node%d" % node, "tidemarkd.yaml")
+    with open(path) as f:
+        lines = [line for line in f if not line.startswith("cold:")]
+    with open(path, "w") as f:
+        f.writelines([*lines, section])
+    reloads = cluster.log(node).count('msg="reloaded"')
+    cluster.signal(node, signal.SIGHUP)
+    cluster.wait_for_log(node, lambda log: log.count('msg="reloaded"') > reloads)
