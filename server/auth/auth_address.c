@@ -249,6 +249,10 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f)
 	}
 	if (t->other.bytes == 0 || t->entering)
 		return false;
+	if (!there && !t->found_whole && f->outcome != TM__OUTCOME__NO_ACCOUNT) {
+		attempt_finish(t, AUTH_UNAVAILABLE); /* The missing row would decide. */
+		return true;
+	}
 	if (!t->weighing) { /* this is the row of the whole name */
 		t->weighing = true;
 		t->found_whole = there;
@@ -260,10 +264,6 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f)
 		return true;
 	}
 	loop_timer_free(&t->timer);
-	if (!there && !t->found_whole && f->outcome != TM__OUTCOME__NO_ACCOUNT) {
-		attempt_finish(t, AUTH_UNAVAILABLE);
-		return true;
-	}
 	if (!t->found_whole && there && attempt_has_password(f->account))
 		keep(t, f);
 	if (t->found_whole)

@@ -50,6 +50,8 @@ static void answer(struct loop_deferred *d)
 		f.outcome = TM__OUTCOME__DONE;
 		f.account = &row;
 	}
+	if (strcmp(router.asked, "joe@down.example") == 0)
+		f.outcome = TM__OUTCOME__UNAVAILABLE;
 	router.read = NULL;
 	c->outstanding = false;
 	front_sink()->read_frame(front, c, &f);
@@ -237,6 +239,9 @@ START_TEST(login_knows_right_from_wrong)
 	ck_assert_int_eq(login("jim", "pencil"), AUTH_FAILED);
 	ck_assert_int_eq(login("", "pencil"), AUTH_FAILED);
 	ck_assert_int_eq(login("a b", "pencil"), AUTH_FAILED);
+	/* An account with the whole name may exist, so joe does not decide. */
+	ck_assert_int_eq(login("joe@down.example", "pencil"), AUTH_UNAVAILABLE);
+	ck_assert_str_eq(router.asked, "joe@down.example");
 	router.outcome = TM__OUTCOME__UNAVAILABLE;
 	ck_assert_int_eq(login("joe", "pencil"), AUTH_UNAVAILABLE);
 }
