@@ -23,6 +23,7 @@ struct chunk_line {
 	void *data;
 	struct chunk *spare;
 	unsigned count;
+	unsigned late; /* of these, how many are no longer waited for */
 	size_t bytes;
 	size_t memory_bytes; /* the capacity of all buffers */
 	Tm__Outcome failed;
@@ -91,11 +92,13 @@ static void chunk_done(struct op_call *call, const Tm__OpResult *result)
 {
 	struct chunk *c = (struct chunk *)call;
 	struct chunk_line *l = c->line;
+	bool was_late = call->late;
 
 	if (table_of(c) != NULL)
 		sent_chunks_remove(table_of(c), &c->sent);
 	router_chunk_answered(l->router, c->sent_ms);
 	l->count--;
+	l->late -= was_late;
 	l->bytes -= c->bytes.bytes;
 	c->next = l->spare;
 	l->spare = c;
@@ -103,10 +106,22 @@ static void chunk_done(struct op_call *call, const Tm__OpResult *result)
 		l->failed = failure_of(result->outcome);
 	if (l->count == 0) /* the client may stall */
 		free_spares(l);
+	if (l->dropped && l->count == 0)
+		line_free(l);
+	else if (!l->dropped && !was_late)
+		l->answered(l->data);
+}
+
+/* This node's own disk hangs. The chunk stays in memory, but the line fails. */
+static void chunk_is_late(struct op_call *call)
+{
+	struct chunk_line *l = ((struct chunk *)call)->line;
+
+	l->late++;
+	if (l->failed == TM__OUTCOME__DONE)
+		l->failed = TM__OUTCOME__UNAVAILABLE;
 	if (!l->dropped)
 		l->answered(l->data);
-	else if (l->count == 0)
-		line_free(l);
 }
 
 void chunk_line_counts(struct chunk_line *l)
@@ -132,6 +147,7 @@ static void chunk_send(struct chunk_line *l, struct chunk *c, struct chunk_id id
 	c->call.op.what_case = TM__OP__WHAT_PUT_CHUNK;
 	c->call.op.put_chunk = &c->put;
 	c->call.done = chunk_done;
+	c->call.is_late = chunk_is_late;
 	c->put.guid = (ProtobufCBinaryData){ sizeof(id.guid.b), c->sent.id.guid.b };
 	c->put.shape = shape;
 	c->put.n = id.number;
@@ -170,7 +186,7 @@ void chunk_line_give(struct chunk_line *l, guid g, uint32_t n, struct buf *bytes
 
 unsigned chunk_line_count(const struct chunk_line *l)
 {
-	return l->count;
+	return l->count - l->late;
 }
 
 size_t chunk_line_bytes(const struct chunk_line *l)

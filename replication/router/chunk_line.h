@@ -22,7 +22,7 @@ void chunk_line_put(struct chunk_line *l, guid g, bool shape, uint32_t n, struct
 /* Takes `bytes` over, and leaves an empty buffer there: one that it has done with, if there is.
  * It is a chunk of a body. `more`: the caller sends the next one without waiting for an answer. */
 void chunk_line_give(struct chunk_line *l, guid g, uint32_t n, struct buf *bytes, bool more);
-/* Chunks and bytes that are not answered yet. */
+/* Chunks and bytes that are not answered yet. A chunk that is long overdue counts as answered. */
 unsigned chunk_line_count(const struct chunk_line *l);
 size_t chunk_line_bytes(const struct chunk_line *l);
 /* Returns the size of all its buffers, including those that it keeps for reuse. */

@@ -85,6 +85,7 @@ struct lmtp_delivery {
 	size_t count;
 	size_t answered;  /* of recipients, from the first */
 	size_t in_flight; /* SENT */
+	size_t late; /* Appends that the router still holds, although their recipient is KNOWN */
 	struct part *parts;
 	size_t part_count;
 
@@ -217,7 +218,7 @@ static struct loop *loop_of(const struct lmtp_delivery *d)
 
 static void delivery_free(struct lmtp_delivery *d)
 {
-	assert(d->in_flight == 0);
+	assert(d->in_flight == 0 && d->late == 0);
 	loop_undefer(loop_of(d), &d->deferred);
 	loop_alarm_clear(loop_of(d), &d->stall);
 	for (size_t i = 0; i < d->part_count; i++) {
@@ -234,6 +235,14 @@ static void delivery_free(struct lmtp_delivery *d)
 	free(d);
 }
 
+/* The last Append to end frees it otherwise. */
+static void drop_delivery(struct lmtp_delivery *d)
+{
+	d->dropped = true;
+	if (d->in_flight == 0 && d->late == 0)
+		delivery_free(d);
+}
+
 static void know(struct lmtp_recipient *r, Tm__Outcome outcome)
 {
 	r->state = RECIPIENT_KNOWN;
@@ -243,6 +252,7 @@ static void know(struct lmtp_recipient *r, Tm__Outcome outcome)
 /* ---- appending ---- */
 
 static void on_appended(struct front_client *k, struct op_call *c, const Tm__OpResult *result);
+static void on_append_late(struct front_client *k, struct op_call *c);
 
 static void ignore_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f)
 {
@@ -253,6 +263,7 @@ static void ignore_frame(struct front_client *k, struct read_call *c, const Tm__
 
 static const struct front_client_ops recipient_ops = {
 	.op_done = on_appended,
+	.op_late = on_append_late,
 	.read_frame = ignore_frame,
 };
 
@@ -378,8 +389,7 @@ static void go_on(struct lmtp_delivery *d)
 	struct lmtp_delivery_owner owner = d->owner;
 
 	if (d->dropped) {
-		if (d->in_flight == 0)
-			delivery_free(d);
+		drop_delivery(d);
 		return;
 	}
 	send_ready_ones(d);
@@ -389,21 +399,46 @@ static void go_on(struct lmtp_delivery *d)
 		owner.answer(owner.data, r, r->outcome);
 	}
 	if (d->answered == d->count) {
-		delivery_free(d);
+		drop_delivery(d);
 		owner.done(owner.data);
 	}
 }
 
-static void on_appended(struct front_client *k, struct op_call *c, const Tm__OpResult *result)
+static struct lmtp_recipient *recipient_of_client(struct front_client *k)
 {
 	struct lmtp_recipient *r =
 		(struct lmtp_recipient *)((char *)k - offsetof(struct lmtp_recipient, client));
+
+	assert(r->magic == RECIPIENT_MAGIC);
+	return r;
+}
+
+static void on_appended(struct front_client *k, struct op_call *c, const Tm__OpResult *result)
+{
+	struct lmtp_recipient *r = recipient_of_client(k);
 	(void)c;
 
-	assert(r->magic == RECIPIENT_MAGIC && r->state == RECIPIENT_SENT);
 	front_client_done(&r->client);
+	if (r->state == RECIPIENT_SENT) {
+		r->delivery->in_flight--;
+		know(r, result->outcome);
+	} else {
+		assert(r->delivery->late > 0);
+		r->delivery->late--;
+	}
+	go_on(r->delivery);
+}
+
+/* A5: the MTA gets 451, and the delivery lingers. */
+static void on_append_late(struct front_client *k, struct op_call *c)
+{
+	struct lmtp_recipient *r = recipient_of_client(k);
+	(void)c;
+
+	assert(r->state == RECIPIENT_SENT);
 	r->delivery->in_flight--;
-	know(r, result->outcome);
+	r->delivery->late++;
+	know(r, TM__OUTCOME__UNKNOWN_FATE);
 	go_on(r->delivery);
 }
 
@@ -633,7 +668,5 @@ void lmtp_delivery_drop(struct lmtp_delivery **d)
 	if (gone == NULL)
 		return;
 	assert(gone->magic == DELIVERY_MAGIC && !gone->dropped);
-	gone->dropped = true;
-	if (gone->in_flight == 0) /* else the last Append frees it */
-		delivery_free(gone);
+	drop_delivery(gone);
 }

@@ -492,6 +492,21 @@ START_TEST(what_can_not_be_done_now_is_put_off)
 }
 END_TEST
 
+START_TEST(an_overdue_append_is_deferred_and_its_result_ignored)
+{
+	fake.hold_ops = true;
+	(void)say("MAIL FROM:<>\r\nRCPT TO:<joe>\r\nBDAT 1 LAST\r\nx");
+	front_sink()->op_late(front, fake.ops[0]);
+	settle();
+	ck_assert_str_eq(said(), "451 4.3.0 <joe> temporary failure, try again later\r\n");
+	ck_assert_uint_eq(live_uploads(), 1); /* The op still points into it. */
+	fake.hold_ops = false;
+	answer_later();
+	expect("NOOP\r\n", "250 2.0.0 ok\r\n");
+	ck_assert_uint_eq(live_uploads(), 0);
+}
+END_TEST
+
 START_TEST(a_full_window_stops_the_reading)
 {
 	(void)say("MAIL FROM:<>\r\nRCPT TO:<joe>\r\nDATA\r\n");
@@ -618,6 +633,7 @@ int main(void)
 	tcase_add_test(t, chunks);
 	tcase_add_test(t, too_big);
 	tcase_add_test(t, what_can_not_be_done_now_is_put_off);
+	tcase_add_test(t, an_overdue_append_is_deferred_and_its_result_ignored);
 	tcase_add_test(t, a_full_window_stops_the_reading);
 	tcase_add_test(t, a_client_that_vanishes_leaves_nothing);
 	tcase_add_test(t, a_client_that_vanishes_while_its_account_is_read);

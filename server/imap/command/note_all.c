@@ -17,6 +17,7 @@ struct note_all {
 	struct noting at[NOTES_AT_ONCE];
 	unsigned next; /* partition */
 	unsigned outstanding;
+	bool has_reported; /* `done` was called */
 	Tm__Outcome outcome;
 	void (*done)(void *data, Tm__Outcome outcome);
 	void *data;
@@ -52,6 +53,14 @@ static bool tell_next(struct note_all *n, struct noting *one)
 	return true;
 }
 
+static void report_notes(struct note_all *n)
+{
+	if (n->has_reported)
+		return;
+	n->has_reported = true;
+	n->done(n->data, n->outcome);
+}
+
 static void on_told(struct front_client *k, struct op_call *c, const Tm__OpResult *r)
 {
 	struct note_all *n = (struct note_all *)k;
@@ -64,13 +73,24 @@ static void on_told(struct front_client *k, struct op_call *c, const Tm__OpResul
 	n->outstanding--;
 	if (tell_next(n, one) || n->outstanding > 0)
 		return;
-	if (!n->dropped)
-		n->done(n->data, n->outcome);
-	else
+	if (n->dropped)
 		note_free(n);
+	else
+		report_notes(n);
 }
 
-static const struct front_client_ops ops = { .op_done = on_told };
+/* The owner drops it, and it lingers until the router is done with all ops. */
+static void on_note_late(struct front_client *k, struct op_call *c)
+{
+	struct note_all *n = (struct note_all *)k;
+
+	(void)c;
+	n->outcome = TM__OUTCOME__UNAVAILABLE;
+	if (!n->dropped)
+		report_notes(n);
+}
+
+static const struct front_client_ops ops = { .op_done = on_told, .op_late = on_note_late };
 
 struct note_all *note_all_begin(struct session *s, const char *identifier,
 				const Tm__NoteShare *what,
