@@ -11,6 +11,7 @@ struct map {
 	struct {
 		uint64_t version;
 		_Atomic uint32_t leader;
+		unsigned followers;
 		node_id others[CONFIGURATION_OTHERS_MAX]; /* 0: none */
 	} at[];
 };
@@ -45,10 +46,12 @@ bool map_note(struct map *m, partition_id p, const struct configuration *c)
 
 	if (p.v >= m->count || c->version <= m->at[p.v].version)
 		return false;
-	if (configuration_others(c, others) == 0)
+	if (configuration_others(c, others) == 0) {
 		trade_places(m, p, c->leader);
-	else
+	} else {
 		memcpy(m->at[p.v].others, others, sizeof(others));
+		m->at[p.v].followers = c->follower_count;
+	}
 	m->at[p.v].version = c->version;
 	m->at[p.v].leader = c->leader.v;
 	return true;
@@ -58,6 +61,12 @@ node_id map_other(const struct map *m, partition_id p, unsigned i)
 {
 	assert(p.v < m->count);
 	return i < CONFIGURATION_OTHERS_MAX ? m->at[p.v].others[i] : (node_id){ 0 };
+}
+
+unsigned map_followers(const struct map *m, partition_id p)
+{
+	assert(p.v < m->count);
+	return m->at[p.v].followers;
 }
 
 node_id map_leader(const struct map *m, partition_id p)

@@ -20,5 +20,7 @@ uint64_t map_version(const struct map *m, partition_id p);
 /* The i-th, from 0, of those who hear first when another leads (configuration_others()), as far as
  * they are known. 0: there are no more. */
 node_id map_other(const struct map *m, partition_id p, unsigned i);
+/* Returns how many of these, from the first, are followers. */
+unsigned map_followers(const struct map *m, partition_id p);
 
 #endif

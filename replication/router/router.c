@@ -125,6 +125,16 @@ static bool is_silent(const struct router *r, node_id node)
 					  HEARTBEAT_SILENT_MILLISECONDS;
 }
 
+bool router_misses_member(const struct router *r, partition_id p)
+{
+	node_id leader = map_leader(r->map, p);
+
+	for (unsigned i = 0; i < map_followers(r->map, p); i++)
+		if (is_silent(r, map_other(r->map, p, i)))
+			return true;
+	return leader.v == 0 || is_silent(r, leader);
+}
+
 node_id router_whom(struct router *r, partition_id p, node_id refused, uint64_t tried)
 {
 	node_id leader = map_leader(r->map, p);
@@ -272,6 +282,7 @@ static void tick(void *data)
 	uint64_t now_ms = clock_boot_ms();
 
 	look(r, now_ms);
+	router_tick_outages(r, now_ms);
 	router_tick_watches(r, now_ms);
 	feed_cache_tick(r->feeds, now_ms);
 }
@@ -307,6 +318,7 @@ struct router *router_new(struct node *n, struct loop *l, void *front)
 	r->watches = router_watches_new();
 	r->feeds = feed_cache_new();
 	r->map = map_new(n->partition_count);
+	router_outages_init(r);
 	if (n->options.cluster == NULL)
 		lead_all(r);
 	while (getrandom(&r->last_request, sizeof(r->last_request), 0) !=
@@ -334,6 +346,7 @@ void router_free(struct router **rr)
 	g_hash_table_destroy(r->watches);
 	feed_cache_free(&r->feeds);
 	map_free(&r->map);
+	router_outages_free(r);
 	arena_free(&r->arena);
 	g_free(r);
 	*rr = NULL;

@@ -4,7 +4,7 @@
  * own, a message to another loop's inbox, encoded frames to another node (with `--route remote`
  * always). One router per loop; everything here is called on its loop only.
  *
- * Invariants: the rules O1 to O3. */
+ * Invariants: the rules O1 to O3, O11 and O12. */
 #ifndef REPLICATION_ROUTER_ROUTER_H
 #define REPLICATION_ROUTER_ROUTER_H
 
@@ -23,12 +23,18 @@ struct loop;
 struct partition;
 struct router;
 
+/* As a call's command_ms: the command does not wait for a partition that has already been
+ * unavailable for a whole deadline (O12). It counts as having arrived long ago. */
+enum { ROUTER_IMPATIENT_COMMAND = 1 };
+
 /* An op under way. Embedded in its command; the owner fills the first group and must keep all of
  * it, and what `op` points to, alive and unmoved until change_sink.op_done. {0} before. */
 struct op_call {
 	/* Filled in by who asks. */
 	Tm__Op op;   /* with client, number, account and what; the router sets partition */
 	void *owner; /* the front client that asked (server/front/front.h) */
+	/* When the client's command arrived, in boot time (O11); 0: the call stands alone. */
+	uint64_t command_ms;
 	/* Instead of change_sink.op_done and op_late, for what the router's room asks itself; NULL:
 	 * those. */
 	void (*done)(struct op_call *c, const Tm__OpResult *result);
@@ -65,6 +71,7 @@ struct read_call {
 	 * accounts, partition */
 	Tm__Read read;
 	void *owner;
+	uint64_t command_ms;
 	void (*frame)(struct read_call *c, const Tm__ReadFrame *f); /* as `done` of an op */
 
 	struct read_job job;
@@ -76,6 +83,7 @@ struct read_call {
 	node_id asked;        /* whom, the last time */
 	uint64_t tried;       /* as of an op */
 	uint64_t deadline_ms; /* without any sign of life until then: UNAVAILABLE */
+	uint64_t patience_ms; /* An outage does not end it before this time (O11). */
 	uint64_t next_try_ms;
 	Tm__ReadPosition position; /* after the last frame, if has_position */
 	Tm__Outcome ended_as;
@@ -86,6 +94,7 @@ struct read_call {
 	bool cancelling; /* router_read_cancel() is on the stack */
 	bool in_frames;
 	bool uses_feed;
+	bool is_probe; /* of router_outage.c: nobody waits for it */
 	bool must_ask; /* nobody is asked just now; at next_try_ms, or when a leader is known */
 	bool has_position, vanished_told;
 };

@@ -7,7 +7,6 @@
 #include "replication/router/router_private.h"
 #include "storage/base/decode.h"
 #include "storage/base/encode.h"
-#include "storage/base/limits.h"
 #include "storage/base/loop.h"
 
 #include <assert.h>
@@ -55,11 +54,22 @@ static void forget_request(struct router *r, struct op_call *c)
 	c->request = 0;
 }
 
+static void note_result(struct router *r, const struct op_call *c, Tm__Outcome outcome)
+{
+	partition_id p = { (uint16_t)c->op.partition };
+
+	if (outcome == TM__OUTCOME__DONE)
+		router_note_answer(r, p);
+	else if (c->attempts > 0 && !c->late && loop_now_ms(r->loop) >= c->deadline_ms)
+		router_note_op_timeout(r, p);
+}
+
 static void op_done(struct op_call *c, const Tm__OpResult *result)
 {
 	struct router *r = c->router;
 
 	assert(c->outstanding); /* O1 */
+	note_result(r, c, result->outcome);
 	forget_request(r, c);
 	if (c->prev != NULL)
 		c->prev->next = c->next;
@@ -287,8 +297,13 @@ void router_op(struct router *r, struct op_call *c)
 	loop_assert_mine(r->loop);
 	assert(!c->outstanding);
 	c->op.partition = p.v;
-	c->deadline_ms = loop_now_ms(r->loop) + SESSION_OP_DEADLINE_SECONDS * 1000;
+	c->deadline_ms = router_op_deadline_ms(
+		r, p, c->command_ms != 0 ? c->command_ms : loop_now_ms(r->loop));
 	link_op(r, c);
+	if (c->deadline_ms == 0) {
+		refuse_op_later(r, c);
+		return;
+	}
 	if (mine == NULL) {
 		new_request(r, c);
 		if (!send_frame_of(r, c, &c->op))
@@ -367,8 +382,13 @@ void router_take_op_result(struct router *r, const struct peer_frame *f)
 
 static void tick_op(struct router *r, struct op_call *c, uint64_t now_ms)
 {
+	partition_id p = { (uint16_t)c->op.partition };
+
+	if (is_ending(c))
+		return;
 	if (!c->late && now_ms >= c->deadline_ms + WITHDRAW_MILLISECONDS) {
 		c->late = true;
+		router_note_op_timeout(r, p);
 		if (c->is_late != NULL)
 			c->is_late(c);
 		else if (c->done == NULL && r->sink->op_late != NULL)
@@ -377,6 +397,7 @@ static void tick_op(struct router *r, struct op_call *c, uint64_t now_ms)
 	}
 	if (c->request == 0 || now_ms < c->next_try_ms)
 		return; /* a call, not a frame; or its time has not come */
+	router_suspect(r, p, now_ms);
 	if (c->withdrawing)
 		send_withdraw(r, c);
 	else if (now_ms >= c->deadline_ms)

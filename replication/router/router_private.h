@@ -8,6 +8,7 @@
 #include "replication/router/map.h"
 #include "replication/router/router.h"
 #include "replication/router/router_loop.h"
+#include "storage/base/limits.h"
 
 #include <glib.h>
 
@@ -17,6 +18,7 @@ enum {
 	ROUTER_REPEAT_MILLISECONDS = 1000, /* an op or a read without a sign of life */
 	ROUTER_LOSSY_MILLISECONDS = 20,    /* both, where losses are made on purpose */
 	ROUTER_REFUSED_MILLISECONDS = 100, /* by who does not lead, and nobody else is known */
+	ROUTER_WAIT_MILLISECONDS = SESSION_OP_DEADLINE_SECONDS * 1000,
 	ROUTER_CARRIERS_MAX = 8,
 };
 
@@ -39,6 +41,8 @@ struct router {
 	uint64_t renew_watches_ms; /* when all of them are renewed next */
 	bool has_delayed_hints;    /* a watch may have a hint_ms */
 	struct map *map;
+	struct outage *outages; /* by partition; see router_outage.c */
+	uint64_t scan_outages_ms;
 	unsigned asked_instead; /* router_whom(): counts */
 	unsigned upload_window; /* router_upload_window() */
 	uint64_t last_request;  /* begins at random: no other incarnation uses the same */
@@ -75,6 +79,8 @@ bool router_hear(struct router *r, partition_id p, uint64_t version, node_id lea
  * lead (`refused`, 0: nobody; `tried`: the version known then), in turn the others that had the
  * partition, one of whom has taken over or knows who has. 0: nobody is known. */
 node_id router_whom(struct router *r, partition_id p, node_id refused, uint64_t tried);
+/* Returns true if the leader is unknown, or if it or a follower sends no heartbeats. */
+bool router_misses_member(const struct router *r, partition_id p);
 
 /* An op or a read without a sign of life for that long is looked after. */
 uint64_t router_repeat_ms(const struct router *r);
@@ -96,6 +102,22 @@ void router_take_read_state(struct router *r, const struct peer_frame *f);
 /* Answer those that were ended by ourselves. */
 void router_answer_ended_reads(struct router *r);
 void router_tick_reads(struct router *r, uint64_t now_ms);
+
+/* ---- router_outage.c ---- */
+void router_outages_init(struct router *r);
+void router_outages_free(struct router *r);
+void router_tick_outages(struct router *r, uint64_t now_ms);
+/* Records that a request is still unanswered, unless the partition is already suspected. */
+void router_suspect(struct router *r, partition_id p, uint64_t now_ms);
+/* Records that the partition has answered under its lease. */
+void router_note_answer(struct router *r, partition_id p);
+void router_note_op_timeout(struct router *r, partition_id p);
+/* Returns when the partition's outage ends a wait, or UINT64_MAX if it has none. */
+uint64_t router_give_up_ms(const struct router *r, partition_id p, uint64_t not_before_ms);
+/* Returns the patience_ms of a new read. If that is now, the read fails without being sent. */
+uint64_t router_read_patience_ms(const struct router *r, partition_id p, uint64_t command_ms);
+/* Returns the deadline of a new op, or 0 if it must be refused without being sent. */
+uint64_t router_op_deadline_ms(const struct router *r, partition_id p, uint64_t command_ms);
 
 /* ---- router_watch.c ---- */
 GHashTable *router_watches_new(void);

@@ -3,7 +3,10 @@
  * owner that knows of no such read, makes the router ask again for what comes after the last frame
  * that arrived (proto/read.proto, ReadPosition).
  *
- * Credits are a total, so that one that is lost or comes twice does no harm. */
+ * Credits are a total, so that one that is lost or comes twice does no harm.
+ *
+ * A read has two limits. Any sign of life from the owner extends deadline_ms. But an owner without
+ * its lease only holds the read, so an outage of the partition ends it all the same (O11). */
 #include "replication/partition/read.h"
 #include "replication/partition/read_table.h"
 #include "replication/router/router_private.h"
@@ -21,7 +24,7 @@ static void link_read(struct router *r, struct read_call *c)
 {
 	c->router = r;
 	c->outstanding = true;
-	atomic_fetch_add_explicit(&r->outstanding, 1, memory_order_relaxed);
+	atomic_fetch_add_explicit(&r->outstanding, !c->is_probe, memory_order_relaxed);
 	c->cancelled = false;
 	c->cancelling = false;
 	c->here = NULL;
@@ -82,12 +85,26 @@ static void forget(struct router *r, struct read_call *c)
 	c->here = NULL;
 }
 
+static partition_id partition_of_read(const struct read_call *c)
+{
+	return (partition_id){ (uint16_t)c->read.partition };
+}
+
+/* A longer answer may continue from its pin without a lease. */
+static bool proves_lease(const struct read_call *c, const Tm__ReadFrame *last)
+{
+	return c->got == 1 && !c->cancelled && last->outcome != TM__OUTCOME__UNAVAILABLE &&
+	       last->outcome != TM__OUTCOME__NOT_LEADER && !read_is_for_node(&c->read);
+}
+
 static void read_frame(struct read_call *c, const Tm__ReadFrame *frame)
 {
 	struct router *r = c->router;
 
 	assert(c->outstanding);
 	if (frame->end) {
+		if (proves_lease(c, frame))
+			router_note_answer(r, partition_of_read(c));
 		forget(r, c);
 		if (c->prev != NULL)
 			c->prev->next = c->next;
@@ -97,13 +114,13 @@ static void read_frame(struct read_call *c, const Tm__ReadFrame *frame)
 			c->next->prev = c->prev;
 		c->outstanding = false;
 	}
-	bool end = frame->end;
+	bool counts = frame->end && !c->is_probe; /* `c` may be gone after the call */
 
 	if (c->frame != NULL)
 		c->frame(c, frame);
 	else
 		r->sink->read_frame(r->front, c, frame);
-	if (end)
+	if (counts)
 		atomic_fetch_sub(&r->outstanding, 1);
 }
 
@@ -238,7 +255,8 @@ static void ask_elsewhere(struct router *r, struct read_call *c, const Tm__ReadF
 		return; /* that was news, and it goes there in this turn */
 	begin_anew(r, c);
 	c->must_ask = true;
-	c->next_try_ms = router_try_again_ms(r, p, c->tried);
+	c->next_try_ms = c->is_probe ? loop_now_ms(r->loop) + router_repeat_ms(r)
+				     : router_try_again_ms(r, p, c->tried);
 }
 
 /* ---- sessions that watch the same mailbox ---- */
@@ -295,6 +313,18 @@ static void answer_riders(struct router *r, struct read_call *c, const Tm__ReadF
 
 /* ---- by a call ---- */
 
+/* A frame has arrived or was consumed, or the owner waits for the client. */
+static void note_progress(struct read_call *c, uint64_t now_ms)
+{
+	c->deadline_ms = c->patience_ms = now_ms + ROUTER_WAIT_MILLISECONDS;
+}
+
+/* Returns when the read fails unless it makes progress. */
+static uint64_t read_ends_ms(const struct router *r, const struct read_call *c)
+{
+	return MIN(c->deadline_ms, router_give_up_ms(r, partition_of_read(c), c->patience_ms));
+}
+
 static void note_position(struct read_call *c, const Tm__ReadFrame *frame)
 {
 	c->vanished_told = c->vanished_told || frame->has_vanished;
@@ -316,6 +346,7 @@ static void local_read_reply(struct read_job *j, const Tm__ReadFrame *frame)
 		ask_elsewhere(r, c, frame);
 	} else {
 		c->got++;
+		note_progress(c, loop_now_ms(r->loop));
 		note_position(c, frame);
 		read_frame(c, frame);
 	}
@@ -331,14 +362,23 @@ void router_read(struct router *r, struct read_call *c)
 {
 	partition_id p = names_partition(&c->read) ? (partition_id){ (uint16_t)c->read.partition }
 						   : router_partition(r, c->read.account);
-	struct partition *mine = read_is_for_node(&c->read) ? NULL : router_here(r, p);
+	/* A probe may outlast the partition's queues when the node stops. */
+	struct partition *mine =
+		read_is_for_node(&c->read) || c->is_probe ? NULL : router_here(r, p);
+	uint64_t now_ms = loop_now_ms(r->loop);
 
 	loop_assert_mine(r->loop);
 	assert(!c->outstanding);
 	c->read.partition = p.v;
 	c->read.request = ++r->last_request;
-	c->deadline_ms = loop_now_ms(r->loop) + SESSION_OP_DEADLINE_SECONDS * 1000;
+	c->deadline_ms = c->patience_ms = now_ms + ROUTER_WAIT_MILLISECONDS;
+	if (c->command_ms != 0 && !read_is_for_node(&c->read))
+		c->patience_ms = router_read_patience_ms(r, p, c->command_ms);
 	link_read(r, c);
+	if (c->patience_ms <= now_ms) {
+		end_later(r, c, TM__OUTCOME__UNAVAILABLE);
+		return;
+	}
 	if (mine == NULL) {
 		if (asks_only_changes(&c->read)) {
 			c->uses_feed = router_knows(r, FEATURE_FAN_OUT) &&
@@ -352,11 +392,12 @@ void router_read(struct router *r, struct read_call *c)
 	}
 	c->job = (struct read_job){ .read = &c->read,
 				    .reply = local_read_reply,
-				    .expires_ms = c->deadline_ms,
+				    .expires_ms = read_ends_ms(r, c),
 				    .credits = READ_CREDIT_FRAMES };
 	c->tried = map_version(r->map, p);
 	c->asked = router_leader(r, p);
 	c->here = mine;
+	c->next_try_ms = now_ms + router_repeat_ms(r);
 	if (partition_offer_read(mine, &c->job) != OK)
 		end_later(r, c, TM__OUTCOME__UNAVAILABLE);
 }
@@ -373,6 +414,7 @@ void router_read_credit(struct router *r, struct read_call *c, unsigned frames)
 {
 	if (!c->outstanding || c->cancelled)
 		return;
+	note_progress(c, loop_now_ms(r->loop));
 	c->allowed += frames;
 	if (c->here != NULL)
 		read_credit(c->here, &c->job, frames);
@@ -425,7 +467,7 @@ void router_take_read_frame(struct router *r, const struct peer_frame *f)
 	} else if (frame->n == c->got + 1) {
 		c->got++;
 		c->missing_seen = 0;
-		c->deadline_ms = now_ms + SESSION_OP_DEADLINE_SECONDS * 1000;
+		note_progress(c, now_ms);
 		c->next_try_ms = now_ms + router_repeat_ms(r);
 		note_position(c, frame);
 		answer_riders(r, c, frame);
@@ -451,7 +493,9 @@ void router_take_read_state(struct router *r, const struct peer_frame *f)
 	if (f->number <= c->got) {
 		/* It is still at work, or waits for credits. A report of frames that never arrive
 		 * must not extend the deadline, or the read would be repeated forever. */
-		c->deadline_ms = loop_now_ms(r->loop) + SESSION_OP_DEADLINE_SECONDS * 1000;
+		c->deadline_ms = loop_now_ms(r->loop) + ROUTER_WAIT_MILLISECONDS;
+		if (c->got >= c->allowed)
+			note_progress(c, loop_now_ms(r->loop));
 		c->missing_seen = 0;
 		return;
 	}
@@ -461,18 +505,32 @@ void router_take_read_state(struct router *r, const struct peer_frame *f)
 		c->missing_seen = c->got + 1;
 }
 
+static void give_up_read(struct router *r, struct read_call *c)
+{
+	if (c->in_frames)
+		peer_frame_force(frame_about(r, c, PEER_READ_CANCEL, NULL));
+	end_later(r, c, TM__OUTCOME__UNAVAILABLE);
+}
+
 static void tick_read(struct router *r, struct read_call *c, uint64_t now_ms)
 {
-	if (!(c->in_frames || c->must_ask) || now_ms < c->next_try_ms)
+	bool is_remote = c->in_frames || c->must_ask; /* Otherwise the partition ends it. */
+
+	if (is_remote && now_ms >= read_ends_ms(r, c)) {
+		give_up_read(r, c);
+		return;
+	}
+	if (now_ms < c->next_try_ms || !(is_remote || c->here != NULL))
 		return;
 	c->next_try_ms = now_ms + router_repeat_ms(r);
+	if (c->got == 0 && !c->is_probe && !read_is_for_node(&c->read))
+		router_suspect(r, partition_of_read(c), now_ms);
 	/* No other node takes over a read that is for a particular node. */
-	if (now_ms >= c->deadline_ms ||
-	    (read_is_for_node(&c->read) && !node_reaches(r->node, c->asked)))
+	if (read_is_for_node(&c->read) && !node_reaches(r->node, c->asked))
 		end_later(r, c, TM__OUTCOME__UNAVAILABLE);
 	else if (c->must_ask)
 		(void)ask(r, c);
-	else
+	else if (c->in_frames)
 		send_credit(r, c); /* and asks for its state */
 }
 

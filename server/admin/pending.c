@@ -6,6 +6,7 @@
 #include "server/auth/auth.h"
 #include "server/auth/stored_name.h"
 #include "storage/base/account_row.h"
+#include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/change/logins.h"
@@ -57,6 +58,9 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 	*p = (struct pending){
 		.ask = ask, .name = name, .key = name, .given = name, .accounts = a, .request = r
 	};
+	if (r->command_ms == 0)
+		r->command_ms = clock_boot_ms();
+	ask_for_command(ask, r->command_ms);
 	p->right = r->user.right;
 	if (r->self != NULL)
 		p->self = arena_copy_message(ask_arena(ask), &r->self->base);

@@ -31,10 +31,11 @@ struct auth_attempt {
 	bool has_fate;     /* to be said once we are out of the owner's call */
 	enum auth_outcome fate;
 	unsigned steps;
-	struct buf name;  /* normalised, with a NUL behind */
-	struct buf other; /* likewise, what it may mean as a mail address; or empty */
-	char *ascii_name; /* `name` with its domain in ASCII; NULL if that is `name` itself */
-	char *respelled;  /* while attempt_find_row() reads both spellings: the other one */
+	uint64_t command_ms; /* front_command() at the client's last message */
+	struct buf name;     /* normalised, with a NUL behind */
+	struct buf other;    /* likewise, what it may mean as a mail address; or empty */
+	char *ascii_name;    /* `name` with its domain in ASCII; NULL if that is `name` itself */
+	char *respelled;     /* while attempt_find_row() reads both spellings: the other one */
 	bool is_reading_respelled, has_given_spelling;
 	bool weighing;           /* which of the two it is: */
 	bool found_whole;        /* the first, */

@@ -272,6 +272,7 @@ static void send_read(struct auth_attempt *t, const char *key)
 	t->read.read.what_case = TM__READ__WHAT_ACCOUNT_ROW;
 	t->read.read.account_row = &t->read_account;
 	front_client_init(&t->client, t->peer.front, &client_ops, (client_id){ { 0 } });
+	t->client.command_ms = t->command_ms;
 	front_read(&t->client, &t->read);
 }
 

@@ -446,6 +446,7 @@ static struct auth_attempt *attempt_new(struct auth *a, const struct auth_peer *
 				    .peer = *p,
 				    .owner = *owner,
 				    .mechanism = mechanism,
+				    .command_ms = front_command(p->front),
 				    .state = QUEUED };
 	memcpy(t->address, p->address, strnlen(p->address, ADDRESS_BYTES - 1));
 	t->peer.address = t->address;
@@ -612,6 +613,7 @@ void auth_respond(struct auth_attempt *t, struct span line)
 	assert(t->magic == ATTEMPT_MAGIC &&
 	       (t->state == CLIENT || t->state == LAST_CLIENT || t->state == REFUSED));
 	buf_reset(&t->input);
+	t->command_ms = front_command(t->peer.front);
 	if (t->state == CLIENT)
 		t->state = QUEUED;
 	if (line.bytes > AUTH_LINE_MAX_BYTES)

@@ -69,6 +69,7 @@ struct resolver {
 	struct resolver_query query; /* without the address */
 	resolver_then *then;         /* NULL: it was dropped while an external server was asked */
 	void *data;
+	uint64_t command_ms; /* front_command() */
 	struct loop_deferred start;
 	struct ask *ask;     /* with a read in flight or a callback running; or NULL */
 	bool is_callers_ask; /* resolver_ask() */
@@ -122,7 +123,10 @@ static void finish(struct resolver *r, const struct refusal *refusal)
 		r->result.why = refusal->why;
 		r->result.account_count = r->result.outside_count = 0;
 	}
+	uint64_t outer = front_set_command(r->front, r->command_ms);
+
 	r->then(r->data, &r->result);
+	(void)front_set_command(r->front, outer);
 	resolver_free(r);
 }
 
@@ -150,8 +154,10 @@ static bool is_new(struct resolver *r, const char *kind, const char *name)
 
 static struct ask *ask_of(struct resolver *r)
 {
-	if (r->ask == NULL)
+	if (r->ask == NULL) {
 		r->ask = ask_new(front_loop(r->front));
+		ask_for_command(r->ask, r->command_ms);
+	}
 	return r->ask;
 }
 
@@ -733,6 +739,7 @@ static struct resolver *resolver_new(struct front *f, const struct resolver_quer
 	struct resolver *r = g_new0(struct resolver, 1);
 
 	r->front = f;
+	r->command_ms = front_command(f);
 	r->query = *q;
 	r->query.local = r->query.domain = (struct span){ 0 };
 	r->then = then;

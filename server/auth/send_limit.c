@@ -308,6 +308,7 @@ struct send_limit *send_limit_start(struct front *f, const struct send_request *
 		l->scope = SEND_ALIASES;
 	l->deadline = loop_timer_new(front_loop(f), on_counter_late, l);
 	loop_timer_start(l->deadline, front_config(f)->sending.counter_timeout_ms, 0);
+	ask_for_command(a, front_command(f));
 	ask_hold(a);
 	loop_defer(front_loop(f), &l->start, on_request_started);
 	return l;

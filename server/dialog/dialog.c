@@ -213,7 +213,13 @@ static bool take(struct dialog *d, struct span in)
 		arena_reset(&d->arena);
 	if (d->service->latency != NULL)
 		d->taken_ns = clock_boot_ns();
+	if (!d->partial)
+		d->client.command_ms = p->is_impatient ? ROUTER_IMPATIENT_COMMAND : d->input_ms;
+	struct front *front = d->client.front; /* The command may move the dialog. */
+	uint64_t outer = front_set_command(front, d->client.command_ms);
+
 	d->taken = p->take != NULL ? p->take(d, in) : dialog_take_line(d, in);
+	(void)front_set_command(front, outer);
 	return d->taken;
 }
 
@@ -385,8 +391,12 @@ static void on_moved(struct conn *c)
 	d->loop = conn_loop(c);
 	d->calling++;
 	front_client_enter(&d->client, front_of(d->loop));
+	struct front *front = d->client.front;
+	uint64_t outer = front_set_command(front, d->client.command_ms);
+
 	if (dialog_is_heard(d))
 		moved(d);
+	(void)front_set_command(front, outer);
 	d->calling--;
 	drive(d);
 }
@@ -476,7 +486,7 @@ static void on_input(struct conn *c)
 {
 	struct dialog *d = dialog_of(c);
 
-	d->heard_ms = loop_now_ms(d->loop);
+	d->heard_ms = d->input_ms = loop_now_ms(d->loop);
 	if (protocol_of(d)->more_came != NULL)
 		protocol_of(d)->more_came(d);
 	drive(d);

@@ -61,6 +61,7 @@ struct dialog_protocol {
 	size_t line_max_bytes; /* with its end */
 	unsigned idle_seconds; /* after the login; 0: limits.idle */
 	bool takes_last_words; /* auth_peer.takes_last_words */
+	bool is_impatient;     /* Its commands are ROUTER_IMPATIENT_COMMAND. */
 
 	void (*greet)(struct dialog *d);
 	/* A line without its end; `how` is not LINE_MORE. One that is too long has no text. */
@@ -145,6 +146,7 @@ struct dialog {
 	struct line_reader lines;
 	struct buf unheard; /* what is said when the client is gone */
 	uint64_t heard_ms;  /* when the client last said something, or got its answer */
+	uint64_t input_ms;  /* when input last arrived; pipelined commands wait from then on */
 	uint64_t taken_ns;  /* when what is being answered came */
 	unsigned calling;   /* the protocol is on the stack */
 	unsigned bad;       /* commands in a row that were none */

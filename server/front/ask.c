@@ -40,7 +40,8 @@ struct ask {
 	ask_read_then *read_then;
 	void *data;
 	bool every_frame;
-	uint32_t within_ms; /* 0: the router's deadline applies */
+	uint32_t within_ms;  /* 0: the router's deadline applies */
+	uint64_t command_ms; /* AK5; 0: not known yet */
 	bool is_late;
 	struct loop_alarm deadline;
 
@@ -184,6 +185,9 @@ static void begin(struct ask *a)
 	}
 	if (l->client.front == NULL)
 		front_client_init(&l->client, f, &line_ops, (client_id){ { 0 } });
+	if (a->command_ms == 0)
+		a->command_ms = front_command(f);
+	l->client.command_ms = a->command_ms;
 	if (!l->is_op) {
 		if (a->within_ms != 0)
 			loop_alarm_set(a->loop, &a->deadline, a->within_ms, on_deadline);
@@ -341,6 +345,11 @@ struct loop *ask_loop(const struct ask *a)
 void ask_within(struct ask *a, uint32_t ms)
 {
 	ask_checked(a)->within_ms = ms;
+}
+
+void ask_for_command(struct ask *a, uint64_t command_ms)
+{
+	ask_checked(a)->command_ms = command_ms;
 }
 
 void ask_send_op(struct ask *a, ask_op_then *then, void *data)

@@ -16,6 +16,8 @@
  *   AK4  All ops of an ask come from one client, one after the other. Each happens once or not at
  *        all. A result other than UNKNOWN_FATE is certain. UNKNOWN_FATE comes 40 s after the op
  *        was sent at the latest.
+ *   AK5  All questions of an ask belong to one command (front.h): by default the one for which the
+ *        front is working when the first is sent.
  *
  * Thread: any, one at a time, until it is sent. From then on the loop's, where callbacks come. If
  * the loop ends before it has taken the question, the answer is UNAVAILABLE, on main's thread; a
@@ -54,6 +56,8 @@ partition_id ask_partition_of(struct ask *a, const char *account);
 void ask_needs(struct ask *a, enum feature f);
 /* The read ends with UNAVAILABLE if it is not answered within `ms`. Only for ask_send_read(). */
 void ask_within(struct ask *a, uint32_t ms);
+/* Names the command of AK5, for an ask that is first sent from a timer or another thread. */
+void ask_for_command(struct ask *a, uint64_t command_ms);
 
 /* The op is sent with this client id and the number 1, so that any node can withdraw it. */
 void ask_as_client(struct ask *a, client_id id);

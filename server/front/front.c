@@ -34,6 +34,7 @@ struct front {
 	struct domain_cache *domains;
 	void (*free_domains)(void *c);
 	uint64_t sessions;
+	uint64_t command_ms; /* 0: it works for no command */
 	bool stopping;
 	bool stopping_now;
 };
@@ -218,10 +219,29 @@ bool front_client_is_busy(const struct front_client *k)
 
 /* ---- asking ---- */
 
+uint64_t front_command(const struct front *f)
+{
+	return f->command_ms != 0 ? f->command_ms : loop_now_ms(f->loop);
+}
+
+uint64_t front_set_command(struct front *f, uint64_t command_ms)
+{
+	uint64_t previous = f->command_ms;
+
+	f->command_ms = command_ms;
+	return previous;
+}
+
+static uint64_t command_of_client(const struct front_client *k)
+{
+	return k->command_ms != 0 ? k->command_ms : front_command(k->front);
+}
+
 void front_op(struct front_client *k, struct op_call *c)
 {
-	assert(!c->outstanding);
+	assert(!c->outstanding && k->ops->op_late != NULL);
 	c->owner = k;
+	c->command_ms = command_of_client(k);
 	c->op.client = (ProtobufCBinaryData){ sizeof(k->id.b), k->id.b };
 	c->op.number = ++k->last_number;
 	if (k->who != NULL && router_knows(k->front->router, FEATURE_HISTORY))
@@ -234,6 +254,7 @@ void front_read(struct front_client *k, struct read_call *c)
 {
 	assert(!c->outstanding);
 	c->owner = k;
+	c->command_ms = command_of_client(k);
 	k->outstanding++;
 	router_read(k->front->router, c);
 }
@@ -303,35 +324,39 @@ void front_ask_again(const struct front_client *k)
 
 static void sink_op_done(void *front, struct op_call *c, const Tm__OpResult *result)
 {
-	struct front_client *k;
+	struct front *f = front_of_void(front);
+	struct front_client *k = c->owner;
+	uint64_t outer = front_set_command(f, c->command_ms);
 
-	(void)front_of_void(front);
 	CRASH_POINT("front.op-done");
-	k = c->owner;
 	assert(k->outstanding > 0);
 	k->outstanding--;
 	k->ops->op_done(k, c, result);
+	f->command_ms = outer;
 }
 
 static void sink_op_late(void *front, struct op_call *c)
 {
+	struct front *f = front_of_void(front);
 	struct front_client *k = c->owner;
+	uint64_t outer = front_set_command(f, c->command_ms);
 
-	(void)front_of_void(front);
-	if (k->ops->op_late != NULL)
-		k->ops->op_late(k, c);
+	k->ops->op_late(k, c);
+	f->command_ms = outer;
 }
 
 static void sink_read_frame(void *front, struct read_call *c, const Tm__ReadFrame *frame)
 {
+	struct front *f = front_of_void(front);
 	struct front_client *k = c->owner;
+	uint64_t outer = front_set_command(f, c->command_ms);
 
-	(void)front_of_void(front);
 	if (frame->end) {
 		assert(k->outstanding > 0);
 		k->outstanding--;
 	}
 	k->ops->read_frame(k, c, frame);
+	f->command_ms = outer;
 }
 
 static void sink_mailbox_changed(void *front, partition_id p, mailbox_id m, modseq newest,

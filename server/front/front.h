@@ -13,6 +13,11 @@
  * A client must outlive its outstanding calls: after the connection died it lingers until
  * front_client_is_busy() is false. Answers never come from within the call that asked.
  *
+ * All ops and reads of one command share its deadline (O11), so each carries the time at which the
+ * command arrived. The front remembers for which command it is working: that of the answer that it
+ * is delivering, or the one that front_set_command() names. A call that is sent meanwhile belongs
+ * to that command. Only code that resumes from a timer or another thread has to set it again.
+ *
  * Thread: the loop's; a client may go to another loop's front while
  * nothing of it is outstanding or watched (front_client_leave(), front_client_enter()). */
 #ifndef SERVER_FRONT_FRONT_H
@@ -57,7 +62,7 @@ struct front_client_ops {
 	/* Exactly once per front_op(). `r` is valid during the call only. */
 	void (*op_done)(struct front_client *k, struct op_call *c, const Tm__OpResult *r);
 	/* Its deadline is long over and its fate is unknown: give up on the command. op_done still
-	 * comes, and until then `c` must stay. NULL: just wait. */
+	 * comes, and until then `c` must stay. Every client that sends ops needs it. */
 	void (*op_late)(struct front_client *k, struct op_call *c);
 	/* The last one has `end`, exactly once per front_read(). Valid during the call only. */
 	void (*read_frame)(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f);
@@ -79,6 +84,7 @@ struct front_client {
 	client_id id;
 	Tm__Visitor *who;     /* for the history; stays while it asks. NULL: nobody says */
 	uint64_t last_number; /* of the ops */
+	uint64_t command_ms;  /* for all its calls; 0: front_command() applies */
 	unsigned outstanding; /* ops and reads */
 	struct front_client *prev, *next;             /* of the front */
 	struct front_client *watch_prev, *watch_next; /* of the same mailbox */
@@ -122,6 +128,12 @@ void front_client_done(struct front_client *k);
 void front_client_leave(struct front_client *k);
 void front_client_enter(struct front_client *k, struct front *to);
 bool front_client_is_busy(const struct front_client *k);
+
+/* Returns when the command arrived for which the front is working; the present if there is none. */
+uint64_t front_command(const struct front *f);
+/* Takes such a time or ROUTER_IMPATIENT_COMMAND. Returns the previous value, which the caller must
+ * set again before it returns to the loop. */
+uint64_t front_set_command(struct front *f, uint64_t command_ms);
 
 /* Send c->op; the caller has filled account and what, client and number are filled in here. */
 void front_op(struct front_client *k, struct op_call *c);

@@ -37,6 +37,7 @@ enum { PAUSE_MILLISECONDS = 200, PAUSES_MAX = 100 };
 struct filter {
 	uint32_t magic;
 	struct lmtp_filter_options o;
+	uint64_t command_ms;           /* front_command() at the beginning */
 	char *address;                 /* of the account itself */
 	struct account_memory *memory; /* NULL: the scripts want none */
 	uint64_t *marks;               /* of it, as they were when the scripts ran */
@@ -558,7 +559,11 @@ static void on_asks(void *data, const char *mailbox)
 
 	g_free(f->asked);
 	f->asked = g_strdup(mailbox);
+	struct front *front = f->o.front;
+	uint64_t outer = front_set_command(front, f->command_ms);
+
 	lmtp_places_find(f->places, mailbox, on_found, f);
+	(void)front_set_command(front, outer);
 }
 
 /* It is only here so that the server waits for us. */
@@ -593,13 +598,10 @@ static void on_stopped(struct filter *f)
 	}
 }
 
-static void on_ran(void *data, enum sieve_end how, Tm__SieveAnswer *a,
-		   const struct frame_files *texts)
+static void act_on_answer(struct filter *f, enum sieve_end how)
 {
-	struct filter *f = data;
+	const Tm__SieveAnswer *a = f->answer;
 
-	f->answer = a;
-	f->texts = *texts;
 	if (how == SIEVE_ABSENT) {
 		defer(f, "the server cannot run Sieve scripts");
 		return;
@@ -618,6 +620,19 @@ static void on_ran(void *data, enum sieve_end how, Tm__SieveAnswer *a,
 		tell_owner(f, a->own_text, 0, on_told);
 	else
 		claim(f);
+}
+
+static void on_ran(void *data, enum sieve_end how, Tm__SieveAnswer *a,
+		   const struct frame_files *texts)
+{
+	struct filter *f = data;
+	struct front *front = f->o.front;
+	uint64_t outer = front_set_command(front, f->command_ms);
+
+	f->answer = a;
+	f->texts = *texts;
+	act_on_answer(f, how);
+	(void)front_set_command(front, outer);
 }
 
 /* The operator's first ones, the user's, the operator's last ones. */
@@ -711,6 +726,7 @@ void lmtp_filter_begin(const struct lmtp_filter_options *o)
 
 	f->magic = FILTER_MAGIC;
 	f->o = *o;
+	f->command_ms = front_command(o->front);
 	f->address = own_address(o);
 	front_client_init(&f->here, o->front, &ops, (client_id){ { 0 } });
 	f->places = lmtp_places_new(o->front, o->account, o->names);

@@ -269,6 +269,7 @@ static bool is_queued(const struct lmtp_session *s)
 				      (c->mta.policy.count > 0 || c->mta.policy_socket != NULL));
 }
 
+/* Like the MTA's other lookups, RCPT does not wait for a long outage (O12). */
 static void start_resolver(struct dialog *d)
 {
 	struct lmtp_session *s = lmtp_session_of(d);
@@ -282,9 +283,11 @@ static void start_resolver(struct dialog *d)
 		.entry = lmtp_of(s)->filters.sieve != NULL ? SCRIPT_LIST_ENTRY : NULL,
 		.or_entries = sending_entries(s),
 	};
+	uint64_t outer = front_set_command(d->client.front, ROUTER_IMPATIENT_COMMAND);
 
 	dialog_wait(d);
 	l->resolver = resolver_start(d->client.front, &q, on_resolved, s);
+	(void)front_set_command(d->client.front, outer);
 }
 
 /* Returns the loop on which the first recipient's lookup and delivery probably need no other, or

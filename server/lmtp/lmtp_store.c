@@ -7,6 +7,7 @@
 #include "server/lmtp/lmtp_store.h"
 
 #include "replication/router/upload.h"
+#include "server/front/ask.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "storage/base/arena.h"
@@ -28,8 +29,8 @@ struct store {
 	const char *account; /* whose the mailbox is */
 	char *name;          /* of it; in the arena */
 
-	struct front_client client;
-	struct op_call call;
+	uint64_t command_ms; /* front_command() at the beginning */
+	Tm__Op op;
 	void (*then)(struct store *s, Tm__Outcome outcome);
 	struct arena arena; /* of this one of o.stores */
 	Tm__CreateMailbox create;
@@ -60,44 +61,40 @@ static bool is_others(const struct store *s)
 
 /* ---- ops ---- */
 
-static void on_op(struct front_client *k, struct op_call *c, const Tm__OpResult *r)
+static void on_op(void *data, struct ask *a, const Tm__OpResult *r)
 {
-	struct store *s = (struct store *)((char *)k - offsetof(struct store, client));
+	struct store *s = data;
 
-	(void)c;
+	(void)a;
 	assert(s->magic == STORE_MAGIC);
-	front_client_done(&s->client);
 	s->then(s, r->outcome);
 }
 
-static void on_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f)
-{
-	(void)k;
-	(void)c;
-	(void)f;
-}
-
-static const struct front_client_ops ops = { .op_done = on_op, .read_frame = on_frame };
-
 static Tm__Op *begin_op(struct store *s, Tm__Op__WhatCase what)
 {
-	s->call = (struct op_call){ 0 };
-	tm__op__init(&s->call.op);
-	s->call.op.account = (char *)(uintptr_t)s->account;
+	tm__op__init(&s->op);
+	s->op.account = (char *)(uintptr_t)s->account;
 	if (is_others(s))
-		s->call.op.asker = (Tm__Asker *)(uintptr_t)lmtp_places_guest(s->o.places);
+		s->op.asker = (Tm__Asker *)(uintptr_t)lmtp_places_guest(s->o.places);
 	else
-		s->call.op.account_id = s->o.account_id.v;
-	s->call.op.what_case = what;
-	return &s->call.op;
+		s->op.account_id = s->o.account_id.v;
+	s->op.what_case = what;
+	return &s->op;
 }
 
+/* The op is copied, because the router may need it for longer than the delivery waits (AK4). */
 static void send_op(struct store *s, void (*then)(struct store *s, Tm__Outcome outcome))
 {
+	struct ask *a = ask_new(front_loop(s->o.front));
+
+	if (s->o.origin != NULL && router_knows(front_router(s->o.front), FEATURE_HISTORY))
+		s->op.who = s->o.origin->who;
+	const Tm__Op *op = arena_copy_message(ask_arena(a), &s->op.base);
+
+	*ask_op(a, op->account, op->what_case) = *op;
 	s->then = then;
-	front_client_init(&s->client, s->o.front, &ops, client_id_draw());
-	s->client.who = s->o.origin == NULL ? NULL : s->o.origin->who;
-	front_op(&s->client, &s->call);
+	ask_for_command(a, s->command_ms);
+	ask_send_op(a, on_op, s);
 }
 
 bool lmtp_store_is_temporary(Tm__Outcome o)
@@ -338,6 +335,7 @@ void lmtp_store_begin(const struct lmtp_store_options *o)
 
 	s->magic = STORE_MAGIC;
 	s->o = *o;
+	s->command_ms = front_command(o->front);
 	arena_init(&s->arena);
 	loop_defer(front_loop(o->front), &s->deferred, on_begun);
 }

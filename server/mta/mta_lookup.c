@@ -363,6 +363,7 @@ const struct dialog_protocol mta_lookup_protocol = {
 	.name = "lookup",
 	.session_bytes = sizeof(struct lookup_session),
 	.idle_seconds = MTA_IDLE_MAX_SECONDS,
+	.is_impatient = true,
 	.greet = mta_greet_silently,
 	.take = take_lookup,
 	.closed = on_lookup_closed,

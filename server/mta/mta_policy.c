@@ -233,6 +233,7 @@ const struct dialog_protocol mta_policy_protocol = {
 	.name = "policy",
 	.session_bytes = sizeof(struct policy_session),
 	.idle_seconds = MTA_IDLE_MAX_SECONDS,
+	.is_impatient = true,
 	.greet = mta_greet_silently,
 	.take = take_policy,
 	.closed = on_policy_closed,

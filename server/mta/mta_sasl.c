@@ -246,6 +246,7 @@ const struct dialog_protocol mta_sasl_protocol = {
 	.session_bytes = sizeof(struct sasl_session),
 	.line_max_bytes = MTA_SASL_LINE_MAX_BYTES,
 	.idle_seconds = MTA_IDLE_MAX_SECONDS,
+	.is_impatient = true,
 	.greet = greet_sasl,
 	.line = take_sasl_line,
 	.closed = on_sasl_closed,

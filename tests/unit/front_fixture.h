@@ -35,10 +35,17 @@ static inline void fixture_op_done(struct front_client *k, struct op_call *c, co
 	f.op_is_done = true;
 }
 
+static inline void fixture_op_late(struct front_client *k, struct op_call *c)
+{
+	(void)k;
+	ck_abort_msg("op %d was not answered", (int)c->op.what_case);
+}
+
 /* Of the account ann. */
 static inline void send_op(Tm__Op__WhatCase what, void *body)
 {
-	static const struct front_client_ops client_ops = { .op_done = fixture_op_done };
+	static const struct front_client_ops client_ops = { .op_done = fixture_op_done,
+							    .op_late = fixture_op_late };
 	struct front_client client;
 	struct op_call call = { 0 };
 
