@@ -53,6 +53,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         service = self.server.service
+        service.is_answering.wait()
         if service.broken:
             status, answer = 502, b"<html>Bad Gateway</html>"
         elif self.path == "/introspect":
@@ -75,6 +76,8 @@ class Service:
         self.asked = []
         self.keys = []      # that it publishes
         self.broken = False
+        self.is_answering = threading.Event()  # While it is clear, requests hang.
+        self.is_answering.set()
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.daemon_threads = True
         self.server.service = self
@@ -94,5 +97,6 @@ class Service:
         return 200, json.dumps(dict(said, active=True) if said else {"active": False}).encode()
 
     def close(self):
+        self.is_answering.set()
         self.server.shutdown()
         self.server.server_close()
