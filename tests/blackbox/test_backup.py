@@ -21,7 +21,7 @@ from lib.imapc import Lit
 from lib.server import ROOT, Server, binary, with_hooks
 from lib.traces import trace
 from lib.variants import slow
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 from tidemark.backup import words
 from tidemark.backup.anew import passwords_in
 from tidemark.backup.back import Known, known
@@ -464,9 +464,9 @@ def test_a_folder_that_no_backup_has(place):
         c.okay("CREATE Work")
         append(c, ["a", "b"], "Work")
         was, _ = mails(c, "Work")
-        time.sleep(5)
+        let_time_pass(5, "undelete searches by time, so the folder needs a lifetime")
         c.okay("DELETE Work")
-        time.sleep(5)
+        let_time_pass(5, "the deletion is some seconds older than the next backup")
         for back in (2, 0):
             said, r = place.ops("undelete", "joe", "--since", "1h")
             assert r["added"] == back, said
@@ -723,9 +723,9 @@ def test_what_came_and_went_between_two_backups_comes_back(place):
         append(c, ["stays"])
         place.ops("backup")
         append(c, ["short"])
-        time.sleep(130)
+        let_time_pass(130, "the message outlives COPY_SECONDS, in which a backup has no moments")
         expunge(c, "2")
-        time.sleep(5)
+        let_time_pass(5, "the deletion is some seconds older than the next backup")
         _, r = place.ops("undelete", "joe", "--since", "1h")
         assert r["added"] == 1
         assert mails(c)[0].keys() == {"stays", "short"}

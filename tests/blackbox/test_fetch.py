@@ -1,11 +1,11 @@
 """FETCH: every data item and form of RFC 3501 6.4.5 and 7.4.2."""
 import re
-import time
 
 import pytest
 
 from lib.imapc import Lit
 from lib.mails import crlf, simple_mail
+from lib.waiting import let_time_pass
 
 MULTI = crlf(b"""From: "Smith, \\"J\\"" <j@example.org>
 To: a@example.net, Group: b@example.net, c@example.net;, Empty:;
@@ -513,7 +513,7 @@ def test_threads_are_found_after_a_restart(server, c, connect, account):
     server.start()
     c = connect(account)
     c.okay("APPEND INBOX ", Lit(reply("b", "a")))
-    time.sleep(7)  # out of memory (THREADS_KEEP_SECONDS), and flushed
+    let_time_pass(7, "the thread leaves the memory after THREADS_KEEP_SECONDS")
     c.okay("APPEND INBOX ", Lit(reply("c", "b")))
     assert len(set(threads(c))) == 1
 

@@ -6,6 +6,7 @@ import pytest
 
 from lib.imapc import Closed, Lit
 from lib.mails import simple_mail
+from lib.waiting import let_time_pass
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -37,7 +38,7 @@ def test_a_changed_password_ends_all_sessions(connect, account, admin, sessions)
         ends(c)
     c = connect()
     assert c.cmd("LOGIN %s another" % account.name).ok
-    time.sleep(SOON)  # it is said again for a while, to those that began before
+    let_time_pass(SOON, "the end of the earlier sessions is announced repeatedly for a while")
     assert c.select().one("EXISTS").number == 1
 
 

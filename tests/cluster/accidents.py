@@ -10,6 +10,9 @@ import pytest
 from lib import nets
 from lib.clusters import Cluster
 from lib.ports import free_ports
+from lib.waiting import wait_until
+
+ETCD_UNREACHABLE, ETCD_RESET = 1, 3  # values of tidemark_coordinator_health
 
 
 @contextlib.contextmanager
@@ -111,3 +114,9 @@ class Copy:
                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True)
         return r.returncode, r.stdout
+
+
+def wait_for_etcd_health(cluster, health):
+    """Waits until every running node has noticed that etcd is ETCD_UNREACHABLE or ETCD_RESET."""
+    wait_until(lambda: all(cluster.admin(n).metrics()["tidemark_coordinator_health"] == health
+                           for n in cluster.up()), step=0.1)

@@ -122,6 +122,13 @@ class Tally:
         except Exception as e:  # told by end()
             self.error = e
 
+    def wait_for_more(self, count=10):
+        """Waits until `count` more messages are acknowledged, and raises the client's error."""
+        target = len(self.done) + count
+        wait_until(lambda: len(self.done) >= target or self.error)
+        if self.error:
+            raise self.error
+
     def end(self):
         self.stop.set()
         self.thread.join()

@@ -9,10 +9,11 @@ import time
 
 import pytest
 
+from accidents import ETCD_UNREACHABLE, wait_for_etcd_health
 from lib.imapc import Closed, Lit
 from lib.mails import simple_mail
 from lib.server import ROOT
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 from loads import STALL_LIMIT, Tally, append, fill, subjects, timed
 from tidemark.messages import Trouble
 from tidemark.node_reports import known_to
@@ -22,13 +23,11 @@ def test_the_owner_is_killed_and_a_session_elsewhere_goes_on(cluster):
     a = cluster.account()
     o, (x, y) = a.owner, cluster.others(a.owner)
     t = Tally(cluster.connect(x, a))
-    time.sleep(0.5)
+    t.wait_for_more()
     cluster.kill(o)
-    time.sleep(5)
-    before = len(t.done)
-    time.sleep(1)
+    t.wait_for_more()
     t.end()
-    assert len(t.done) > before > 0 and t.longest < STALL_LIMIT, t.longest
+    assert t.longest < STALL_LIMIT, t.longest
     assert cluster.owner(a.name) != o
     for n in (x, y):
         assert subjects(cluster.connect(n, a, select="INBOX")) == t.done
@@ -41,9 +40,9 @@ def test_a_follower_is_killed(cluster):
     a = cluster.account()
     o, (x, y) = a.owner, cluster.others(a.owner)
     t = Tally(cluster.connect(y, a))
-    time.sleep(0.5)
+    t.wait_for_more()
     cluster.kill(x)
-    time.sleep(4)
+    t.wait_for_more()
     t.end()
     assert t.longest < STALL_LIMIT
     assert cluster.owner(a.name) == o
@@ -135,7 +134,7 @@ def test_a_paused_owner_comes_back_deposed(cluster):
     assert r.ok and stall < STALL_LIMIT, (r, stall)
     # What the paused one finds in its socket when it goes on must not be answered from old state.
     old.send_raw("x1 FETCH 1 (FLAGS)\r\n")
-    time.sleep(10)
+    let_time_pass(10, "the pause outlasts the leases and the timeouts of the connections")
     assert cluster.owner(a.name) != o  # afterwards, the balancer may give the partition back
     cluster.resume(o)
     flags = []
@@ -154,7 +153,8 @@ def test_a_paused_owner_comes_back_deposed(cluster):
 def test_all_nodes_are_killed_at_once(cluster):
     a = cluster.account()
     tallies = [Tally(cluster.connect(n, a)) for n in cluster.ids()]
-    time.sleep(1)
+    for t in tallies:
+        t.wait_for_more()
     for n in cluster.ids():
         cluster.kill(n)
     answered = 0
@@ -179,7 +179,8 @@ def test_etcd_is_killed_and_everything_goes_on(cluster):
     c = cluster.connect(x, a)
     t = Tally(c)
     cluster.etcd_signal(1, signal.SIGKILL)
-    time.sleep(4)
+    wait_for_etcd_health(cluster, ETCD_UNREACHABLE)
+    t.wait_for_more()
     t.end()
     assert t.longest < STALL_LIMIT, t.longest
     s = cluster.status()
@@ -197,7 +198,7 @@ def test_without_etcd_the_owner_is_away_for_a_moment(cluster):
     cluster.etcd_signal(1, signal.SIGKILL)
     time.sleep(0.5)
     cluster.pause(a.owner)
-    time.sleep(3)
+    let_time_pass(3, "the pause outlasts the lease")
     cluster.resume(a.owner)
     seen = len(t.done)
     cluster.wait_until(lambda s: len(t.done) > seen + 20, STALL_LIMIT, "going on without etcd")
@@ -247,7 +248,7 @@ def test_etcd_and_then_the_owner_are_killed(cluster):
         got["r"] = c.cmd("APPEND INBOX ", Lit(simple_mail(subject="late"), plus=True))
     t = threading.Thread(target=later)
     t.start()
-    time.sleep(3)
+    let_time_pass(3, "etcd is away for longer than a takeover would take")
     assert t.is_alive()
     cluster.ops("start", "--etcd", 1)
     t.join(30)

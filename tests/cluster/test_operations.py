@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from accidents import ETCD_RESET, wait_for_etcd_health
 from lib.clusters import ROOT, Cluster, OpsError
 from lib.imapc import Lit
 from lib.mails import simple_mail
@@ -173,7 +174,7 @@ def test_etcd_loses_everything(make_cluster):
     cluster.wait_until(lambda s: s["etcd"][0]["state"] == "down", what="killed")
     shutil.rmtree(os.path.join(cluster.dir, "etcd", "1", "data"))
     cluster.ops("start", "--etcd", 1)
-    time.sleep(2)
+    wait_for_etcd_health(cluster, ETCD_RESET)
     cluster.ops("recover")
     t.end()
     assert t.longest < HAND_OVER_LIMIT, t.longest

@@ -1,13 +1,12 @@
 """Nodes are restarted one after the other while mail programs are connected to each of them."""
 import signal
-import time
 
 import pytest
 
 from lib.clusters import has_live_threads
 from lib.server import with_hooks
 from lib.visitors import Visitor, longest
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 
 NEEDLESS_WAIT = 3.0  # seconds; a node that expects no other has left by then
 PAUSE_LIMIT = 5.0  # for a busy machine; tests/measure/cluster has the timing
@@ -38,7 +37,7 @@ def test_a_node_stays_until_others_can_do_without_it(make_cluster, monkeypatch):
     cluster.ops("stop", "--node", first)
     cluster.signal(second, signal.SIGTERM)
     wait_until(lambda: "transferring leadership" in cluster.log(second))
-    time.sleep(NEEDLESS_WAIT)
+    let_time_pass(NEEDLESS_WAIT, "the node must stay for as long as the other is away")
     assert "session closed by server" not in cluster.log(second)
     stored = [v.done for v in visitors]
     wait_until(lambda: all(v.done > n + 1 for v, n in zip(visitors, stored)))

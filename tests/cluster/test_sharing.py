@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from lib.checker_progress import wait_for_progress
 from lib.clusters import ROOT
 from lib.imapc import Closed, Lit, box_of
 from lib.mails import simple_mail
@@ -73,19 +74,20 @@ def test_a_deleted_guest_is_out_everywhere(cluster):
 
 @pytest.mark.slow
 @pytest.mark.thorough
-def test_what_people_are_told_through_two_deaths(cluster):
+def test_what_people_are_told_through_two_deaths(cluster, tmp_path):
     """ops/verify, whose owner and guests are led by different nodes and spread over all of them."""
     people = [cluster.account(owner=n) for n in (2, 1, 3)]
     for a in people:
         cluster.admin(2).passwd(a.name, "shared by all")
+    history, workloads = tmp_path / "history", ("claims", "replicas", "rights")
     checker = subprocess.Popen(
         [os.path.join(ROOT, "ops", "verify"), "--server",
          *["%s:%d" % (cluster.host(n), cluster.port(n)) for n in cluster.ids()],
          "--user", people[0].name, "--guests", people[1].name, people[2].name, "--strict",
-         "--seconds", "12", "--clients", "3", "--only", "claims,replicas,rights"],
+         "--seconds", "12", "--clients", "3", "--only", ",".join(workloads), "--history", history],
         env=dict(os.environ, IMAP_PASSWORD="shared by all"), stdout=subprocess.PIPE, text=True)
     for node in (2, 1):
-        time.sleep(3)
+        wait_for_progress(checker, history, workloads)
         cluster.kill(node)
         cluster.start(node)
     said = json.loads(checker.communicate(timeout=300)[0].splitlines()[-1])

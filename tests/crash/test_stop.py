@@ -14,7 +14,7 @@ from checks import consistent, long_run
 from lib import imapc, lmtpc
 from lib.imapc import Lit
 from lib.server import with_hooks
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 
 STOP_LIMIT = 60.0  # seconds, on a busy machine under ASan, where the last flush takes its time
 BIG = 2 * 1024 * 1024  # more than sockets and buffers take of a slow reader
@@ -236,7 +236,7 @@ def test_stop_in_the_middle_of_everything(make_server, round_):
     server = make_server().start()
     traffic = Traffic(server)
     traffic.start()
-    time.sleep(random.Random(seed).uniform(0.1, 1.5))
+    let_time_pass(random.Random(seed).uniform(0.1, 1.5), "the stop comes at a random moment")
     stop_in_time(server)
     traffic.end()
     assert ("waits_for_bye", "BYE") in traffic.ended

@@ -10,6 +10,7 @@ import time
 import uuid
 
 from lib.ports import free_ports
+from lib.waiting import let_time_pass
 from tidemark import programs
 from tidemark.cluster.etcds import Etcds
 
@@ -207,6 +208,7 @@ class Proxy:
         self.hold_answers = self.hold_requests = self.refuse = False
         self.delay = 0.0
         self.holds = threading.Event()  # something has come and is kept back
+        self.refused = threading.Event()  # a new connection was closed
         self.socks = []
         self.lock = threading.Lock()
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -221,6 +223,7 @@ class Proxy:
                 return
             if self.refuse:
                 client.close()
+                self.refused.set()
                 continue
             try:
                 server = socket.create_connection(("127.0.0.1", self.target))
@@ -250,8 +253,8 @@ class Proxy:
                 if not data:
                     break
                 to.sendall(data)
-                if was_held:  # what followed (a reset, the end) has not come as far yet
-                    time.sleep(1)
+                if was_held:
+                    let_time_pass(1, "what followed, such as a reset, is delayed as well")
         except OSError:
             pass
         for s in (source, to):

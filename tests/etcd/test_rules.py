@@ -6,6 +6,8 @@ import time
 import etcds
 import pytest
 
+from lib.waiting import let_time_pass
+
 
 @pytest.fixture
 def etcd(one_member, fresh):
@@ -187,7 +189,7 @@ def test_one_placer(etcd, node, cluster):
     b = node(etcd, node=2)
     a.ask("placer", 1, what="placer-won")
     b.say("placer", 1)
-    time.sleep(4)  # a keepalive later
+    let_time_pass(4, "one node renews its lease, and the other tries again, every 3 s")
     assert not b.all("placer-won") and not a.all("placer-lost")
     a.ask("placer", 0, what="placer-lost")
     b.wait("placer-won")

@@ -10,7 +10,7 @@ import time
 import pytest
 
 import etcds
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 from tidemark import certificates
 
 
@@ -21,6 +21,13 @@ def etcd(one_member, fresh):
 
 def healthy_again(d, since):
     d.wait("health", since=since, health="well")
+
+
+def save_mark(etcd, d, partition):
+    """Makes the node save the partition's row in its mark, as it does with each new revision."""
+    d.ask("read", partition)
+    etcd.ctl("put", "/unrelated", "x")
+    d.ask("read", partition)
 
 
 # ---- one member: slow, killed ----
@@ -165,7 +172,7 @@ def test_its_disk_was_not_mounted_for_a_while(make_etcd, node, cluster, restarte
     etcd = make_etcd()
     a = cluster(etcd)
     a.ask("swap", 0, 2, 1, "2", what="swapped")
-    time.sleep(1)  # the mark is saved
+    save_mark(etcd, a, 0)
     since = a.here()
     restart_empty(etcd, etcd.cluster)
     a.wait("health", since=since, health="stopped")
@@ -210,7 +217,7 @@ def test_restored_from_an_old_snapshot(make_etcd, node, cluster, tmp_path, down_
     for i in range(6):
         etcd.ctl("put", "/tidemark/%s/part/00001" % etcd.cluster,
                  '{"version":%d,"leader":1,"followers":[2]}' % (i + 2))
-    time.sleep(6)
+    let_time_pass(6, "the node checks etcd again every 5 s")
     assert b.status()["health"] == "stopped" and etcd.value("part/00000")["version"] == 1
 
 
@@ -340,8 +347,9 @@ def test_swap_applied_later_than_its_repeat(etcd, cluster, proxy):
     a.say("swap", 0, 2, 1, "2")
     a.wait("swapped", since=since)  # by the other way
     a.ask("swap", 0, 3, 1, "2,3", what="swapped")
+    applied = etcd.status()[0]["raftAppliedIndex"]
     p.hold_requests = False  # here comes the first one
-    time.sleep(1)
+    wait_until(lambda: etcd.status()[0]["raftAppliedIndex"] > applied, etcds.LIMIT)
     assert etcd.value("part/00000")["version"] == 3
     assert len(a.all("swapped", since)) == 2 and not a.all("lost", since)
 
@@ -378,7 +386,7 @@ def test_only_the_late_attempt_arrives(etcd, node, cluster, proxy):
     assert p.holds.wait(etcds.LIMIT)
     assert b.ask("read", 0)["version"] == 1
     p.refuse = True
-    time.sleep(1.5)  # our attempt has timed out
+    assert p.refused.wait(etcds.LIMIT)  # our attempt has timed out
     assert b.ask("read", 0)["version"] == 1  # which settles nothing (R6)
     p.hold_requests = False
     b.wait("news", partition=0, version=2)
@@ -410,7 +418,7 @@ def test_watch_goes_on_where_it_was(etcd, node, cluster, proxy):
     p.cut()
     for version in (2, 3, 4):
         a.ask("swap", 0, version, 1, "2", what="swapped")
-    time.sleep(1)
+    assert p.refused.wait(etcds.LIMIT)
     p.refuse = False
     b.wait("news", since=since, partition=0, version=4)
     assert [n["version"] for n in b.all("news", since, partition=0)] == [2, 3, 4]  # no list
@@ -439,8 +447,9 @@ def test_silence_is_noticed(etcd, node, cluster, proxy):
     a = cluster(etcd)
     b = node(etcd, node=2, urls=p.url + "," + etcd.url())
     b.wait("listed")
+    a.ask("swap", 1, 2, 1, "2", what="swapped")
+    b.wait("news", partition=1, version=2)  # the watch is established
     p.hold_answers = True
-    time.sleep(1)
     a.ask("swap", 0, 2, 1, "2", what="swapped")
     b.wait("news", partition=0, version=2)
 
@@ -450,9 +459,9 @@ def test_a_node_that_stood_still(etcd, node, cluster):
     b = node(etcd, node=2)
     b.wait("listed")
     b.signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, b.process.pid, os.WSTOPPED)
     for version in (2, 3):
         a.ask("swap", 0, version, 1, "2", what="swapped")
-    time.sleep(1)
     b.say("swap", 0, 2, 2, "1")  # what it believes
     b.signal(signal.SIGCONT)
     assert b.wait("lost")["version"] == 3
@@ -586,7 +595,7 @@ def test_all_killed_and_started_again(three, cluster):
     for m in (1, 2, 3):
         three.kill(m)
     a.say("swap", 0, 3, 1, "2,3")
-    time.sleep(1)
+    a.wait("health", since=since, health="silent")
     for m in (1, 2, 3):
         three.start(m)
     assert a.wait("swapped", since=since)["version"] == 3

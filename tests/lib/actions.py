@@ -12,6 +12,8 @@ import signal
 import time
 from collections import namedtuple
 
+from lib.waiting import let_time_pass
+
 Roles = namedtuple("Roles", "leader target follower")
 COPIES = 3
 AWAY = (0.5, 2.0)        # seconds that a node is away before it comes back
@@ -67,7 +69,7 @@ class Action:
             self.field.hit(node, number)
         else:
             self.field.ops("stop", "--node", node)
-        time.sleep(self.rng.uniform(*AWAY))
+        let_time_pass(self.rng.uniform(*AWAY), "the node is away")
 
     def expect_new(self):
         """The id of the next node, which gets its place in the network."""

@@ -8,6 +8,7 @@ from lib import imapc
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.server import ROOT, Server, binary
+from lib.waiting import let_time_pass
 from tidemark.backup.vault import Vault
 
 SOON = "0.000001"  # days
@@ -78,9 +79,9 @@ def expunge(c, which="1:*", folder="INBOX"):
 
 def next_second():
     """A moment that is told from those before and after it."""
-    time.sleep(1.1)
+    let_time_pass(1.1, "earlier events must have an earlier second")
     now = time.time()
-    time.sleep(1.1)
+    let_time_pass(1.1, "later events must have a later second")
     return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now))
 
 

@@ -20,4 +20,11 @@ enum { AWAIT_MILLISECONDS = 30000 };
 		} \
 	} while (0)
 
+/* Sleeps where time itself is tested, or for the duration of a fault. */
+static inline void let_time_pass(unsigned milliseconds, const char *why)
+{
+	(void)why;
+	(void)usleep(milliseconds * 1000);
+}
+
 #endif

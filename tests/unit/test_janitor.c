@@ -289,7 +289,7 @@ START_TEST(young_things_stay)
 	put_chunks();
 	wait_for(chunks_are_flushed);
 	restart_with(patient);
-	nanosleep(&(struct timespec){ .tv_sec = 1, .tv_nsec = 500000000 }, NULL); /* a tick */
+	let_time_pass(1500, "ages are counted in whole seconds");
 	ck_assert(chunks_are_flushed());
 	ck_assert_uint_eq(look().results, 1);
 	teardown();

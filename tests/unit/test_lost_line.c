@@ -175,7 +175,7 @@ START_TEST(lane_is_dialled_anew)
 	acquaint(&a, &b, r.port, heartbeat_port(b.h));
 	await(heartbeat_channels(a.h, b.node.o.self, LANE_CONTROL) == channels);
 	peer_await_way(&a.node, &b.node);
-	(void)usleep((LINK_PROOF_MILLISECONDS + 500) * 1000);
+	let_time_pass(LINK_PROOF_MILLISECONDS + 500, "the link is older than the limit");
 	uint64_t before = redials(&a);
 	atomic_store(&r.lost, true);
 	await(!atomic_load(&r.lost));
@@ -186,7 +186,7 @@ START_TEST(lane_is_dialled_anew)
 	ck_assert_uint_eq(redials(&a), before + 1);
 	while (peer_take(&b.node, 200) != NULL)
 		;
-	(void)usleep((LINK_PROOF_MILLISECONDS + 500) * 1000); /* idle, and all has arrived */
+	let_time_pass(LINK_PROOF_MILLISECONDS + 500, "an idle link must outlast the limit");
 	ck_assert_uint_eq(redials(&a), before + 1);
 	end_stop(&a);
 	end_stop(&b);

@@ -476,7 +476,7 @@ START_TEST(chaos)
 					 listener_port(server.tls_port), &stop };
 		pthread_create(&x[i].thread, NULL, chaotic_main, &x[i]);
 	}
-	usleep(1500000);
+	let_time_pass(1500, "the clients misbehave for this long");
 	await(atomic_load(&server.open) > 20);
 	server_stop(&server); /* checks that every session was ended exactly once */
 	atomic_store(&stop, true);

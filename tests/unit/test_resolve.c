@@ -48,7 +48,7 @@ int getaddrinfo(const char *restrict host, const char *restrict service,
 		f->at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 		if (atomic_load(&silent) || strncmp(host, "silent", 6) == 0) {
 			atomic_fetch_add(&in_progress, 1);
-			(void)sleep(10);
+			let_time_pass(10000, "the name server does not answer");
 			atomic_fetch_sub(&in_progress, 1);
 		}
 	}

@@ -4,10 +4,10 @@ import os
 import socket
 import subprocess
 import threading
-import time
 
 import pytest
 
+from lib.checker_progress import wait_for_progress
 from lib.jmapc import serve
 from lib.server import ROOT, binary
 
@@ -84,10 +84,11 @@ def test_with_tls(server):
     assert code == 2 and not v["ok"] and "certificate" in v["error"], err
 
 
-def test_a_server_that_is_killed_meanwhile(server):
+def test_a_server_that_is_killed_meanwhile(server, tmp_path):
+    history = tmp_path / "history"
     p = start(*account(server.ports["imap"]), *jmap(server), "--jmap-user", "joe", "--seconds", 6,
-              "--strict")
-    time.sleep(3)
+              "--strict", "--history", history)
+    wait_for_progress(p, history, ALONE - {"setup"} | {"jmap"})
     server.kill()
     server.start()
     code, v, err = verdict(p)
