@@ -31,7 +31,7 @@ char *label_text(struct span s)
 static char *id_text(struct span s)
 {
 	const char *open = s.bytes == 0 ? NULL : memchr(s.at, '<', s.bytes);
-	const char *end = s.at + s.bytes;
+	const char *end = span_end(s);
 	const char *close = open == NULL ? NULL : memchr(open, '>', (size_t)(end - open));
 
 	return label_text(close == NULL ? s : span_of(open + 1, (size_t)(close - open) - 1));
