@@ -288,6 +288,9 @@ int identity_registered(const char *dir, const char *boot)
 
 	if (at == NULL || at == text)
 		return rc;
+	/* A damaged file may have no whole line to move. */
+	if ((at - text) % BOOT_BYTES != 0 || strlen(at) < BOOT_BYTES)
+		return OK;
 	memcpy(before, text, BOOT_BYTES); /* changes places with this one, the newest */
 	memcpy(text, at, BOOT_BYTES);
 	memcpy(at, before, BOOT_BYTES);
