@@ -1,9 +1,12 @@
 /* fuzz_admin.c: the admin API and the web console, from HTTP to the leader of a simulated node.
- * Each line of the input is a request, or a header field of the next one:
+ * The MTA's services answer from what they have stored. Each line of the input is a request, or a
+ * header field of the next one:
  *
  *	PUT /accounts/alice/quota {"storage":1000}    as the operator
  *	+X-Forwarded-For: ::1
  *	~GET /api/me                                  to the console, with its last cookie
+ *	?aliases team@example.org                     a lookup of the MTA
+ *	!sender=a@example.org recipient=alice         a policy request
  *
  * Every request is answered with a status that its operation documents, and with valid JSON. The
  * console's API needs a session. No sequence of requests makes the lists unreadable. */
@@ -23,6 +26,7 @@
 #include "server/dialog/meters.h"
 #include "server/http/http_parse.h"
 #include "server/keys/domain_keys.h"
+#include "server/mta/mta.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/mail/decode.h"
@@ -44,6 +48,7 @@ static struct {
 	struct port admin, console;
 	struct domain_keys keys;
 	struct console *gate;
+	struct mta *mta;
 	struct workpool *pools[POOLS_MAX];
 	size_t pool_count;
 	bool collects_pools;
@@ -173,7 +178,7 @@ static void open_port(struct port *p, const struct admin_options *o)
 {
 	p->options = *o;
 	site.collects_pools = true;
-	int rc = exchanges_open(&p->options, play_node_loop(1), REQUESTS_MAX, &p->exchanges);
+	int rc = exchanges_open(&p->options, play_node_loop(0), REQUESTS_MAX, &p->exchanges);
 
 	site.collects_pools = false;
 	assert(rc == OK);
@@ -229,6 +234,7 @@ static void open_site(void)
 	(void)world_append("INBOX", "", "From: Ann <ann@example.org>\r\nSubject: Hi\r\n\r\nHi\r\n");
 	(void)workpool_open("keygen", 1, 1, &site.keys.generator); /* It never runs. */
 	open_ports(play_node_front(0));
+	site.mta = mta_create(config.data, site.admin.options.metrics);
 }
 
 static void close_site(void)
@@ -239,6 +245,7 @@ static void close_site(void)
 	play_office_close();
 	play_node_end();
 	console_free(&site.gate);
+	mta_free(&site.mta);
 	meters_free(&site.admin.options.meters);
 	metrics_free(&site.admin.options.metrics);
 	buf_free(&site.cookie);
@@ -256,17 +263,19 @@ static void run_until_idle(void)
 
 /* ---- requests ---- */
 
-/* Returns the response, for g_free(). */
-static char *exchange(const struct port *p, struct span request)
+/* Returns the response, for g_free(). It is empty if the server has closed the connection. */
+static char *exchange(struct dialog_service *service, struct span request)
 {
-	struct conn *c =
-		fake_conn_open(play_node_loop(1), &dialog_handler, exchanges_service(p->exchanges));
+	struct conn *c = fake_conn_open(play_node_loop(0), &dialog_handler, service);
 	const char *response = "";
 
 	fake_conn_send(c, request);
-	for (unsigned seconds = 0; run_until_idle(), *(response = fake_conn_take(c)) == '\0';) {
+	for (unsigned seconds = 0;; seconds++) {
+		run_until_idle();
+		response = fake_conn_take(c);
+		if (response[0] != '\0' || fake_conn_is_closed(c))
+			break;
 		assert(seconds < ANSWER_MAX_SECONDS);
-		seconds++;
 		sim_clock_advance(1000);
 	}
 	char *copy = g_strdup(response);
@@ -309,6 +318,9 @@ static void check_status(const struct port *p, const struct operation *o, int st
 	assert(status >= HTTP_OK && status != HTTP_INTERNAL_ERROR);
 	if (o == NULL)
 		return;
+	if (status == HTTP_METHOD_NOT_ALLOWED &&
+	    g_str_has_suffix(o->path, "/app-passwords/{app...}"))
+		return; /* for an invalid name, as in release 0.12.0 */
 	bool is_success = status < HTTP_BAD_REQUEST;
 
 	assert(is_success || strstr("400 401 403 413 415", digits) != NULL ||
@@ -363,13 +375,52 @@ static int send_line(struct span line, struct span fields)
 		   "X-Tidemark-Console: 1\r\nContent-Type: " REQUEST_JSON "\r\n"
 		   "Content-Length: %zu\r\n\r\n%s",
 		   body == NULL ? 0 : strlen(body), body == NULL ? "" : body);
-	char *response = exchange(p, buf_span(&request));
+	char *response = exchange(exchanges_service(p->exchanges), buf_span(&request));
 	int status = check_response(p, buf_span(&request), response);
 
 	g_free(response);
 	g_free(text);
 	buf_free(&request);
 	return status;
+}
+
+/* The answer is one netstring. */
+static void send_lookup(struct span query)
+{
+	struct buf request = { 0 };
+	char *text = NULL;
+
+	buf_printf(&request, "%zu:", query.bytes);
+	buf_put_span(&request, query);
+	buf_putc(&request, ',');
+	char *response = exchange(mta_service_for(site.mta, MTA_LOOKUP), buf_span(&request));
+
+	if (response[0] != '\0') {
+		uint64_t bytes = g_ascii_strtoull(response, &text, 10);
+
+		assert(strlen(text) == bytes + 2 && strpbrk(text, "\r\n") == NULL);
+		assert(g_regex_match_simple("^:(OK|NOTFOUND|TEMP|PERM) .*,\\z", text, G_REGEX_RAW,
+					    0));
+	}
+	g_free(response);
+	buf_free(&request);
+}
+
+/* The answer is one line, whatever it quotes. */
+static void send_policy_request(struct span attributes)
+{
+	char *lines = g_strdelimit(g_strndup(attributes.at, attributes.bytes), " ", '\n');
+	char *request = g_strconcat(g_strchomp(lines), "\n\n", NULL);
+
+	if (lines[0] > ' ' && strstr(lines, "\n\n") == NULL) { /* exactly one request */
+		char *response = exchange(mta_service_for(site.mta, MTA_POLICY), span_str(request));
+
+		assert(g_regex_match_simple("^(action=[^\\r\\n]+\\n\\n)?\\z", response, G_REGEX_RAW,
+					    0));
+		g_free(response);
+	}
+	g_free(request);
+	g_free(lines);
 }
 
 /* A field that changes the framing would leave the request incomplete. fuzz_http.c has those. */
@@ -397,9 +448,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 	for (unsigned i = 0; i < REQUESTS_MAX && rest.bytes > 0; i++) {
 		struct span line = take_input_line(&rest);
 
-		if (line.bytes > 0 && line.at[0] == '+') {
-			add_field(&fields, span_of(line.at + 1, line.bytes - 1));
-		} else if (line.bytes > 0) {
+		if (line.bytes == 0)
+			continue;
+		struct span tail = span_of(line.at + 1, line.bytes - 1);
+
+		if (line.at[0] == '+') {
+			add_field(&fields, tail);
+		} else if (line.at[0] == '?') {
+			send_lookup(tail);
+		} else if (line.at[0] == '!') {
+			send_policy_request(tail);
+		} else {
 			(void)send_line(line, buf_span(&fields));
 			buf_reset(&fields);
 		}

@@ -1,12 +1,16 @@
 /* fuzz_files.c: the small files of the data directory, and the files of RocksDB that we read
  * ourselves, with any contents. The target supplies the checksums that cover a whole file. */
 #include "tests/fuzz/parts.h"
+#include "tests/sim/lib/sim_process.h"
 
 #include "replication/partition/last_run.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/standby/standby_files.h"
+#include "server/admin/user.h"
+#include "server/main/stores_file.h"
 #include "server/mta/mta_logins.h"
 #include "server/status/offsite_time.h"
+#include "storage/backup/data_copy.h"
 #include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
@@ -247,19 +251,62 @@ static void check_blobs(struct span contents)
 	buf_free(&value);
 }
 
+/* ---- backups and object stores ---- */
+
+/* A backup's name stays a line of its own, and only an incomplete backup changes the time. */
+static void check_copied(struct span contents)
+{
+	struct sim_disk *disk = sim_disk_new(1);
+	struct data_copy_facts facts;
+	struct db *db = NULL;
+	int rc = sim_process_db(disk, PARTITIONS, &db);
+
+	assert(rc == OK);
+	put_file("copied", contents);
+	struct data_copy *c = data_copy_new(db, dir);
+
+	data_copy_look(c, &facts);
+	assert(strchr(facts.after, '\n') == NULL);
+	assert(data_copy_was_incomplete(c) || data_copy_taken_at(c) > 0);
+	data_copy_free(&c);
+	db_close(&db);
+	sim_disk_free(&disk);
+}
+
+/* A configuration without stores does not make the node forget one that is in use. */
+static void check_stores(struct span contents)
+{
+	static const struct config no_stores;
+
+	put_file("stores", contents);
+	json_t *before = stores_file_use(dir);
+
+	stores_file_update(dir, &no_stores);
+	json_t *after = stores_file_use(dir);
+
+	assert(json_object_size(before) == 0 || json_equal(before, after));
+	json_decref(before);
+	json_decref(after);
+}
+
 /* ---- files of a line or a list ---- */
 
 static void check_others(struct span contents)
 {
-	static const char *const names[] = { "CURRENT", "offsite", "renumber", "smtp-logins" };
+	static const char *const names[] = { "CURRENT", "offsite", "renumber", "smtp-logins",
+					     "admin-tokens" };
 	const struct mta_client client = { 1, "192.0.2.1", span_str("ann") };
 	char manifest[KV_FILE_NAME_BYTES];
+	struct admin_user user;
 
 	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
 		put_file(names[i], contents);
 	if (rocks_manifest_name(dir, manifest) == OK)
 		assert(g_regex_match_simple("^MANIFEST-[0-9]+\\z", manifest, G_REGEX_RAW, 0));
 	assert(offsite_time_read(dir) >= 0);
+	if (admin_user_find(path_of("admin-tokens"), span_str(this_boot), &user))
+		assert(user.name[0] != '\0' &&
+		       (user.right == ADMIN_DOMAIN) == (user.domain[0] != '\0'));
 
 	struct renumber_wanted *w = renumber_wanted_open(dir, PARTITIONS);
 
@@ -280,9 +327,10 @@ static void check_others(struct span contents)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
 	static const struct fuzz_part parts[] = {
-		{ 'n', check_node },  { 'b', check_boots },         { 'v', check_verified },
-		{ 'm', check_marks }, { 's', check_standby_point }, { 'a', check_aside },
-		{ 'l', check_blobs }, { 'o', check_others },
+		{ 'n', check_node },   { 'b', check_boots },         { 'v', check_verified },
+		{ 'm', check_marks },  { 's', check_standby_point }, { 'a', check_aside },
+		{ 'l', check_blobs },  { 'c', check_copied },        { 'j', check_stores },
+		{ 'o', check_others },
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);

@@ -293,6 +293,11 @@ void conn_drain_at_close(struct conn *c)
 	(void)c;
 }
 
+void conn_reset_at_close(struct conn *c)
+{
+	(void)c;
+}
+
 void conn_pace_to_the_end(struct conn *c)
 {
 	(void)c;
