@@ -80,7 +80,8 @@ def erase_on_nodes(main, name):
     """This also truncates all logs. Returns the erasure's path."""
     main.admin.delete(name)
     path = "/erasures/%d" % main.admin.checked("POST", "/accounts/%s/erase" % name)["id"]
-    wait_until(lambda: main.admin.checked("GET", path)["nodes"][0]["done"], step=0.2)
+    # Without hooks, a pass waits for up to two minutes of log to expire, and two may be needed.
+    wait_until(lambda: main.admin.checked("GET", path)["nodes"][0]["done"], 400, step=0.2)
     return path
 
 
