@@ -55,6 +55,7 @@ struct search {
 	size_t body_count, result_count, purge_count;
 	guid bodies[JANITOR_BODIES_MAX];
 	uint8_t body_kinds[JANITOR_BODIES_MAX]; /* enum body_kind */
+	int64_t body_times[JANITOR_BODIES_MAX];
 	client_id clients[JANITOR_RESULTS_MAX];
 	uint64_t numbers[JANITOR_RESULTS_MAX];
 	bool keeps_result[JANITOR_RESULTS_MAX]; /* CLIENT_ANONYMOUS */
@@ -128,6 +129,7 @@ static int found_body(void *data, guid g, const struct candidate_row *row)
 		return 1;
 	}
 	s->body_kinds[s->body_count] = (uint8_t)kind;
+	s->body_times[s->body_count] = row->when;
 	s->chunks += row->chunks + row->shape_chunks;
 	s->bodies[s->body_count++] = g;
 	return OK;
@@ -351,7 +353,7 @@ static Tm__Record *evaluate_bodies(const struct partition *p, struct search *s, 
 
 		if (s->erasure != NULL)
 			is_needed = !janitor_erasure_collects(s->erasure, *g, s->body_kinds[i],
-							      is_needed);
+							      s->body_times[i], is_needed);
 		if (is_needed)
 			continue;
 		r->guids[r->n_guids++] = copy(a, g->b, sizeof(g->b));
@@ -488,6 +490,9 @@ void janitor_age_uploads(const struct janitor *j, struct upload_table *t)
 	int64_t now = clock_real_seconds();
 	int64_t age =
 		(lacks_room(j) ? BODY_COLLECT_SHORT_SECONDS : janitor_body_seconds(j->options)) / 2;
+
+	if (janitor_erasure_awaits_upload(&j->erasure) && age > UPLOAD_QUIET_SECONDS)
+		age = UPLOAD_QUIET_SECONDS;
 	/* The table has every recent message, and is scanned whenever the limit advances. */
 	int64_t step = age / 16 + 1;
 
@@ -562,7 +567,7 @@ void janitor_tick(struct janitor *j, uint64_t now_ms)
 		begin(j, now_ms);
 }
 
-bool janitor_erase(struct janitor *j, uint64_t *ticket)
+bool janitor_erase(struct janitor *j, uint32_t age_seconds, uint64_t *ticket)
 {
-	return janitor_erasure_request(&j->erasure, ticket);
+	return janitor_erasure_request(&j->erasure, age_seconds, ticket);
 }

@@ -57,8 +57,9 @@ Tm__Change *janitor_evaluate(struct janitor *j, struct arena *a);
 void janitor_proposed(struct janitor *j, log_seq seq);
 
 /* Starts or follows the early deletion of all rows of deleted accounts (janitor_erasure.h). *ticket
- * is 0 at first, and is passed again as it was returned. Returns true when the rows are deleted. */
-bool janitor_erase(struct janitor *j, uint64_t *ticket);
+ * is 0 at first, and is passed again as it was returned. Returns true when the rows of what was
+ * deleted until `age_seconds` ago are deleted. */
+bool janitor_erase(struct janitor *j, uint32_t age_seconds, uint64_t *ticket);
 
 /* Uploads are forgotten long before the janitor takes what they left behind (JA1): sooner on a full
  * disk, and if much waits what is certainly over. */

@@ -23,23 +23,26 @@ void janitor_erasure_init(struct janitor_erasure *e, struct partition *p)
 	*e = (struct janitor_erasure){ .partition = p };
 }
 
-bool janitor_erasure_request(struct janitor_erasure *e, uint64_t *ticket)
+bool janitor_erasure_request(struct janitor_erasure *e, uint32_t age_seconds, uint64_t *ticket)
 {
 	uint32_t number = (uint32_t)*ticket;
+	int64_t before = clock_real_seconds() - age_seconds + CLOCK_SKEW_SECONDS;
 
 	if (e->id == 0)
 		e->id = g_random_int() | 1;
 	if (*ticket >> TICKET_SHIFT == e->id && number > 0 && number <= e->wanted)
-		return number <= e->completed;
+		return number <= e->completed ||
+		       (number <= e->settled && before <= e->clean_before);
 	e->wanted = e->running + 1;
 	*ticket = (uint64_t)e->id << TICKET_SHIFT | e->wanted;
 	return false;
 }
 
-/* A new collection replaces the running one, and serves its tickets too. */
+/* A new collection replaces the running one, and serves its tickets too. It has more to delete, so
+ * a series of requests could otherwise keep any from settling. */
 bool janitor_erasure_start(struct janitor_erasure *e)
 {
-	if (e->wanted == e->running)
+	if (e->wanted == e->running || e->settled < e->running)
 		return false;
 	e->running = e->wanted;
 	e->next_scan_ms = 0;
@@ -57,11 +60,16 @@ bool janitor_erasure_is_due(const struct janitor_erasure *e, uint64_t now_ms)
 	return e->running > e->completed && now_ms >= e->next_scan_ms;
 }
 
+bool janitor_erasure_awaits_upload(const struct janitor_erasure *e)
+{
+	return e->awaits_upload;
+}
+
 bool janitor_erasure_prepare(struct janitor_erasure *e)
 {
 	if (!e->has_cursor) {
 		e->found_work = false;
-		e->must_wait = false;
+		e->oldest_awaited = INT64_MAX;
 	}
 	return e->running > e->completed;
 }
@@ -155,7 +163,7 @@ static enum client_fate expire_after_retries(struct janitor_erasure *e, const Tm
 {
 	if (row->when < clock_real_seconds() - RETRY_SECONDS)
 		return CLIENT_EXPIRED;
-	e->must_wait = true;
+	e->oldest_awaited = MIN(e->oldest_awaited, row->when);
 	return CLIENT_KEPT;
 }
 
@@ -206,38 +214,47 @@ bool janitor_erasure_forgets(struct janitor_erasure *e, int64_t oldest, int64_t 
 
 /* ---- its results ---- */
 
-enum verdict { BODY_COLLECT, BODY_KEEP, BODY_AWAIT };
+enum verdict { BODY_COLLECT, BODY_KEEP, BODY_AWAIT_READER, BODY_AWAIT_UPLOAD };
 
-static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, enum body_kind kind)
+static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, enum body_kind kind,
+				     int64_t when)
 {
 	const struct partition *p = e->partition;
 	enum upload_use use = upload_table_use(p->accounts.uploads, g);
 
 	if (gone_rows_has_body(p->owner->node->db->gone, g))
-		return BODY_AWAIT;
+		return BODY_AWAIT_READER;
 	if (kind == BODY_ABANDONED || use == UPLOAD_FINISHED ||
 	    (use == UPLOAD_NOT_OPEN && kind == BODY_MESSAGE))
 		return BODY_COLLECT;
 	if (use == UPLOAD_OF_ACCOUNT || e->accounts.deleted == 0)
 		return BODY_KEEP;
+	if (use == UPLOAD_NOT_OPEN && when < clock_real_seconds() - UPLOAD_QUIET_SECONDS)
+		return BODY_COLLECT; /* JA1 */
 	/* An upload of an unknown account has to expire, unless no account can need it. */
 	bool has_accounts = e->accounts.existing > 0 ||
 			    p->accounts.values.next_account > e->accounts.deleted + 1;
 
-	return has_accounts ? BODY_AWAIT : BODY_COLLECT;
+	return has_accounts ? BODY_AWAIT_UPLOAD : BODY_COLLECT;
 }
 
-bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind kind,
+bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind kind, int64_t when,
 			      bool is_needed)
 {
 	assert(kind != BODY_IGNORED);
 	if (!has_deletions(e))
 		return !is_needed;
-	enum verdict verdict =
-		kind == BODY_EXPIRED && !is_needed ? BODY_COLLECT : judge_early_body(e, g, kind);
+	enum verdict verdict = kind == BODY_EXPIRED && !is_needed
+				       ? BODY_COLLECT
+				       : judge_early_body(e, g, kind, when);
 
 	e->found_work = e->found_work || verdict == BODY_COLLECT;
-	e->must_wait = e->must_wait || verdict == BODY_AWAIT;
+	e->awaits_upload = e->awaits_upload || verdict == BODY_AWAIT_UPLOAD;
+	/* A message's time is that of its purge, which may be long after the account's deletion. */
+	if (verdict == BODY_AWAIT_READER || (verdict == BODY_AWAIT_UPLOAD && kind != BODY_UPLOAD))
+		e->oldest_awaited = 0;
+	else if (verdict == BODY_AWAIT_UPLOAD)
+		e->oldest_awaited = MIN(e->oldest_awaited, when);
 	return verdict == BODY_COLLECT;
 }
 
@@ -254,8 +271,14 @@ void janitor_erasure_end_scan(struct janitor_erasure *e, const guid *last_body,
 	e->has_cursor = last_body != NULL;
 	if (last_body != NULL)
 		e->cursor = *last_body;
-	else if (!e->found_work && e->must_wait)
+	if (last_body != NULL || e->found_work)
+		return;
+	e->settled = e->running;
+	e->clean_before = e->oldest_awaited;
+	if (e->oldest_awaited != INT64_MAX) {
 		e->next_scan_ms = owner_now_ms(e->partition->owner) + WAIT_MILLISECONDS;
-	else if (!e->found_work)
-		e->completed = e->running;
+		return;
+	}
+	e->completed = e->running;
+	e->awaits_upload = false;
 }

@@ -11,7 +11,9 @@
  *   - if messages are erased too, the history that is past its retention.
  *
  * The collection is complete after a scan that found none of these and no deleted mailbox. A body
- * that may belong to a deleted account, but is being read or uploaded, delays the completion.
+ * that may belong to a deleted account, but is being read or uploaded, delays the completion; an
+ * upload only until it has stalled for UPLOAD_QUIET_SECONDS. A requester waits only for rows that
+ * are as old as its request, so neither later requests nor a new leader prolong its wait.
  *
  * Thread: the partition's loop, and during a scan the loader that runs it. */
 #ifndef REPLICATION_PARTITION_JANITOR_ERASURE_H
@@ -28,6 +30,9 @@ struct janitor_erasure {
 
 	/* The loop's. Collections are numbered from 1. */
 	uint32_t wanted, running, completed;
+	uint32_t settled;     /* the last one with a scan that found nothing to delete */
+	int64_t clean_before; /* what that scan had to wait for is not older */
+	bool awaits_upload;   /* the running collection has met one that it must wait for */
 	uint64_t next_scan_ms;
 
 	/* Of the running collection; the loader's during a scan. */
@@ -39,7 +44,7 @@ struct janitor_erasure {
 	bool makes_anonymous;     /* all nodes know FEATURE_ANONYMOUS */
 	client_id last_anonymous; /* the clients up to this one were examined in earlier scans */
 	bool found_work;          /* in this scan, or in those that it continues */
-	bool must_wait;           /* likewise */
+	int64_t oldest_awaited;   /* likewise: the time of a row that must stay yet, or INT64_MAX */
 
 	/* Of a scan. */
 	struct store_snapshot *snapshot;
@@ -48,11 +53,12 @@ struct janitor_erasure {
 
 void janitor_erasure_init(struct janitor_erasure *e, struct partition *p);
 /* Implements janitor_erase(). */
-bool janitor_erasure_request(struct janitor_erasure *e, uint64_t *ticket);
+bool janitor_erasure_request(struct janitor_erasure *e, uint32_t age_seconds, uint64_t *ticket);
 /* Starts a requested collection between two scans. If it returns true, the next scan has to wait
  * until all applied entries are in state/. */
 bool janitor_erasure_start(struct janitor_erasure *e);
 bool janitor_erasure_is_due(const struct janitor_erasure *e, uint64_t now_ms);
+bool janitor_erasure_awaits_upload(const struct janitor_erasure *e);
 /* Returns whether the next round is a scan of a collection. */
 bool janitor_erasure_prepare(struct janitor_erasure *e);
 
@@ -85,8 +91,9 @@ bool janitor_erasure_forgets(struct janitor_erasure *e, int64_t oldest, int64_t 
 
 /* ---- its results, on the loop ---- */
 
-/* Returns whether to delete a body now. `is_needed` is the janitor's own judgment. */
-bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind kind,
+/* Returns whether to delete a body now. `when` is its row's time, and `is_needed` the janitor's own
+ * judgment. */
+bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind kind, int64_t when,
 			      bool is_needed);
 /* Records that a client is made anonymous. The clients of a collection are passed in key order. */
 void janitor_erasure_note_anonymous(struct janitor_erasure *e, client_id c);

@@ -52,7 +52,7 @@ void read_erasure(struct partition *p, struct read_job *j)
 	Tm__ErasureAnswer answer = TM__ERASURE_ANSWER__INIT;
 
 	answer.ticket = j->read->erasure->ticket;
-	answer.done = janitor_erase(p->janitor, &answer.ticket);
+	answer.done = janitor_erase(p->janitor, j->read->erasure->age_seconds, &answer.ticket);
 	answer.seq = p->apply_next.v - 1;
 	f.erasure = &answer;
 	f.end = true;

@@ -268,6 +268,7 @@ static void begin(struct partition *p, struct pgen to, struct log_pos pos,
 		.pos = pos,
 		.index = index,
 		.keep_mark = pos.seq.v != 0 && p->replica.damaged,
+		.has_log = p->replica.log.last.v > 0,
 		.done = on_installed,
 		.data = s,
 	});

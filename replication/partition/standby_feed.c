@@ -255,7 +255,7 @@ void read_standby(struct partition *p, struct read_job *j)
 		describe(p, &answer);
 	} else if (read->kind == TM__READ_STANDBY__KIND__COLLECT) {
 		answer.ticket = read->ticket;
-		answer.done = janitor_erase(p->janitor, &answer.ticket);
+		answer.done = janitor_erase(p->janitor, read->age_seconds, &answer.ticket);
 	} else {
 		read_from_disk(p, j, offered);
 		return;

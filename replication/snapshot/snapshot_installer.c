@@ -17,6 +17,7 @@ struct snapshot_installer {
 	struct log_write write;
 	struct snapshot_installer_options o;
 	struct pgen old;
+	log_seq old_seq;
 	enum installer_step step;
 	bool writing; /* the log writer has `write` */
 	int result;
@@ -51,6 +52,9 @@ static void run_point(struct snapshot_work *w)
 	struct snapshot_installer *i = installer_of(w);
 
 	quiet(i);
+	i->old_seq = generation_least_seq(i->o.ways.db->state_kv, i->old);
+	if (i->old_seq.v == 0 && i->o.has_log)
+		i->old_seq.v = 1;
 	i->result = generation_install(i->o.ways.db->state_kv, i->o.to, i->o.pos);
 }
 
@@ -76,11 +80,20 @@ static int read_row(struct snapshot_installer *i)
 	return rc;
 }
 
+/* The eraser must know of both copies before it sees the switch, and needs a pass after the
+ * deletion. */
+static void report_copies(const struct snapshot_installer *i)
+{
+	deletions_add_copy_at(i->o.ways.db->deletions, i->o.ways.partition, i->old_seq);
+	deletions_add_copy_at(i->o.ways.db->deletions, i->o.ways.partition, i->o.pos.seq);
+}
+
 static void run_finish(struct snapshot_work *w)
 {
 	struct snapshot_installer *i = installer_of(w);
 	struct db *db = i->o.ways.db;
 
+	report_copies(i);
 	store_set_pgen(db->store, i->o.to);
 	index_import_end(&i->o.index, i->o.to.generation);
 	i->result = i->o.flush->state == NULL ? register_again(i) : OK;
@@ -90,7 +103,7 @@ static void run_finish(struct snapshot_work *w)
 		i->result = generation_delete(db->state_kv, i->old);
 	if (i->result != OK)
 		return;
-	deletions_add_copy(db->deletions);
+	report_copies(i);
 	CRASH_POINT("install.deleted");
 }
 

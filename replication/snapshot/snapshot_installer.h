@@ -33,6 +33,7 @@ struct snapshot_installer_options {
 	struct log_pos pos;
 	struct index_import *index; /* the search index of `to`, or NULL; taken over */
 	bool keep_mark;             /* R11: of a damaged replica */
+	bool has_log;               /* the replaced copy has entries, if only in its log */
 	/* On the loop; OK, ERR_IO or ERR_CORRUPT. It may free the installer. */
 	void (*done)(void *data, int rc);
 	void *data;

@@ -217,7 +217,7 @@ static void run_delete(struct snapshot_work *w)
 		return;
 	index_import_end(&r->index, store_pgen(r->ways.db->store, r->ways.partition).generation);
 	r->result = generation_delete(r->ways.db->state_kv, r->sink.to);
-	deletions_add_copy(r->ways.db->deletions);
+	deletions_add_copy_at(r->ways.db->deletions, r->ways.partition, r->pos.seq);
 }
 
 /* ---- the loop ---- */

@@ -159,10 +159,10 @@ static void end_staging(struct copied_partition *p)
 }
 
 /* What a failure leaves is deleted at the next start. */
-static void delete_generation(struct standby_copy *c, struct pgen rows)
+static void delete_generation(struct standby_copy *c, struct pgen rows, log_seq seq)
 {
 	(void)generation_delete(c->db->state_kv, rows);
-	deletions_add_copy(c->db->deletions);
+	deletions_add_copy_at(c->db->deletions, rows.partition, seq);
 }
 
 void standby_copy_need_snapshot(struct standby_copy *c, unsigned partition)
@@ -170,7 +170,7 @@ void standby_copy_need_snapshot(struct standby_copy *c, unsigned partition)
 	struct copied_partition *p = &c->partitions[partition];
 
 	if (p->staging != NULL && p->staging->offset > 0)
-		delete_generation(c, p->staging->sink.to);
+		delete_generation(c, p->staging->sink.to, p->staging->first_seq);
 	end_staging(p);
 	p->needs_snapshot = true;
 	c->held[partition] = (struct log_pos){ 0 };
@@ -199,8 +199,10 @@ int standby_copy_take_rows(struct standby_copy *c, const Tm__StandbyAnswer *answ
 {
 	struct staging *s = c->partitions[answer->partition].staging;
 
-	if (s->offset == 0)
-		c->held[answer->partition] = (struct log_pos){ { answer->seq }, answer->version };
+	if (s->offset == 0) {
+		s->first_seq.v = answer->seq;
+		c->held[answer->partition] = (struct log_pos){ s->first_seq, answer->version };
+	}
 	return staging_take_rows(s, answer);
 }
 
@@ -226,13 +228,17 @@ static int use_generation(struct standby_copy *c, struct pgen new, log_seq appli
 {
 	struct copied_partition *p = &c->partitions[new.partition.v];
 	struct pgen old = p->flush.p;
+	log_seq old_seq = generation_least_seq(c->db->state_kv, old);
 
+	/* The eraser must know of both copies before it sees the switch. */
+	deletions_add_copy_at(c->db->deletions, new.partition, old_seq);
+	deletions_add_copy_at(c->db->deletions, new.partition, p->staging->first_seq);
 	store_set_pgen(c->db->store, new);
 	p->flush = (struct flush_partition){ .p = new };
 	p->applied = applied;
 	p->rows = ROWS_INTACT;
 	p->needs_snapshot = false;
-	delete_generation(c, old);
+	delete_generation(c, old, old_seq);
 	log_info("snapshot installed", LOG_PARTITION(new.partition), LOG_U64("seq", applied.v));
 	return flusher_register(c->db->flusher, &p->flush);
 }

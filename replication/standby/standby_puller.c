@@ -224,6 +224,7 @@ static bool prepare_collection(struct puller *p, const Tm__SyncPoint *point, Tm_
 {
 	(void)point;
 	read->ticket = p->tickets[read->partition];
+	read->age_seconds = eraser_collection_seconds(p->eraser);
 	return eraser_awaits_leader(p->eraser, (partition_id){ (uint16_t)read->partition }) != 0;
 }
 

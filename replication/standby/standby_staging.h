@@ -16,6 +16,7 @@ struct staging {
 	struct db *db;
 	struct row_sink sink;
 	uint64_t stream, offset;
+	log_seq first_seq;     /* of the snapshot, once `offset` is above 0 */
 	bool is_received;      /* and verified */
 	struct entries queued; /* not yet in its rows */
 };

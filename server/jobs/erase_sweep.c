@@ -5,6 +5,8 @@
 
 #include <glib.h>
 
+enum { ANSWER_MILLISECONDS = 10 * 1000 }; /* much longer than a failover */
+
 struct collection {
 	uint64_t round; /* of the eraser */
 	uint64_t ticket;
@@ -37,6 +39,8 @@ static void ask_leader(struct erase_sweep *s)
 
 	read->partition = s->partition.v;
 	read->erasure->ticket = s->collections[s->partition.v].ticket;
+	read->erasure->age_seconds = eraser_collection_seconds(s->eraser);
+	ask_within(a, ANSWER_MILLISECONDS);
 	ask_send_read(a, on_leader_answer, s);
 }
 
@@ -71,6 +75,8 @@ static void on_leader_answer(void *data, struct ask *a, const Tm__ReadFrame *f)
 	(void)a;
 	if (answer != NULL)
 		c->ticket = answer->ticket;
+	else
+		eraser_leader_is_silent(s->eraser, s->partition);
 	if (is_done && !c->has_removed_guests) {
 		guests_clean_up(s->guests, s->sweep, s->partition.v, on_guests_removed, s);
 		return;

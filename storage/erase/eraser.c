@@ -15,6 +15,7 @@
 enum {
 	TICK_MILLISECONDS = 1000,
 	COLLECTIONS_MAX = 3,
+	SHORT_COLLECTION_SECONDS = 60,
 	FIRST_WAIT_MILLISECONDS = 50, /* grows while a round cannot advance, up to: */
 	LONGEST_WAIT_MILLISECONDS = 10 * 1000,
 	REPORT_WAIT_MILLISECONDS = 10 * 60 * 1000,
@@ -48,7 +49,7 @@ static bool has_used_quarters(const struct eraser *e, int64_t deleted, int64_t q
 bool eraser_has_open_request(struct eraser *e)
 {
 	pthread_mutex_lock(&e->lock);
-	bool has = e->served_count < e->request_count;
+	bool has = e->requests.served < e->requests.count;
 	pthread_mutex_unlock(&e->lock);
 	return has;
 }
@@ -63,13 +64,16 @@ static bool is_round_due(struct eraser *e)
 /* Exchanges the settings, the requests and the figures with other threads, and saves the state. */
 static void update(struct eraser *e)
 {
+	const struct erasure_requests *requests = &e->state.requests;
 	int64_t now = clock_real_seconds();
 
 	pthread_mutex_lock(&e->lock);
 	e->settings = e->new_settings;
-	if (e->served_count < e->request_count)
-		e->state.requested = e->requests[(e->request_count - 1) % ERASER_REQUESTS_MAX].when;
+	e->state.requests = e->requests;
 	pthread_mutex_unlock(&e->lock);
+	if (requests->served < requests->count)
+		e->state.requested =
+			requests->ring[(requests->count - 1) % ERASER_REQUESTS_MAX].when;
 	aside_keeper_step(e->keeper);
 	eraser_update_pending(e, now);
 	eraser_save(e, false);
@@ -156,14 +160,19 @@ static uint64_t applied_seq(struct eraser *e, partition_id id)
 static uint64_t begin_collection(struct eraser *e)
 {
 	pthread_mutex_lock(&e->lock);
-	uint64_t requests = e->request_count;
+	uint64_t requests = e->requests.count;
 	pthread_mutex_unlock(&e->lock);
 	e->round++;
+	atomic_store(&e->collection_began_ms, clock_boot_ms());
 	for (unsigned i = 0; i < e->state.partition_count; i++) {
-		bool has_rows = applied_seq(e, (partition_id){ (uint16_t)i }) > 0;
+		partition_id id = { (uint16_t)i };
+		bool has_rows = applied_seq(e, id) > 0;
+		bool may_arrive = e->db->identity.clustered && eraser_lacks_collection(e, id);
 
 		pthread_mutex_lock(&e->lock);
-		atomic_store(&e->signals[i].round, has_rows ? e->round : 0);
+		e->signals[i].is_optional = !has_rows;
+		e->signals[i].is_answered = false;
+		atomic_store(&e->signals[i].round, has_rows || may_arrive ? e->round : 0);
 		atomic_store(&e->signals[i].seq, 0);
 		pthread_mutex_unlock(&e->lock);
 	}
@@ -196,6 +205,17 @@ static const char *collection_obstacle(struct eraser *e)
 	return obstacle;
 }
 
+/* ER4. A later collection would raise the position, and make more copies suspect. */
+static void record_collection(struct eraser *e, partition_id id, int64_t began)
+{
+	pthread_mutex_lock(&e->lock);
+	if (e->signals[id.v].is_answered && eraser_lacks_collection(e, id)) {
+		e->state.partitions[id.v].collected_seq = e->signals[id.v].leader_seq.v;
+		e->state.partitions[id.v].collected_at = began;
+	}
+	pthread_mutex_unlock(&e->lock);
+}
+
 /* Returns false if the eraser is stopping. *ret is as for begin_collection(). */
 static bool collect_rows(struct eraser *e, uint64_t *ret)
 {
@@ -209,10 +229,12 @@ static bool collect_rows(struct eraser *e, uint64_t *ret)
 			return false;
 	update(e);
 	for (unsigned i = 0; i < e->state.partition_count; i++) {
+		partition_id id = { (uint16_t)i };
 		int64_t *in_sync_at = &e->state.partitions[i].in_sync_at;
 
+		record_collection(e, id, began);
 		if (*in_sync_at != 0 && *in_sync_at < began)
-			*in_sync_at = applied_seq(e, (partition_id){ (uint16_t)i }) > 0 ? began : 0;
+			*in_sync_at = applied_seq(e, id) > 0 ? began : 0;
 	}
 	return true;
 }
@@ -252,11 +274,19 @@ static bool run_pass(struct eraser *e)
 	return true;
 }
 
-/* Moves the pending deletions into the round (ER1). Deletions that become known during a collection
- * are often its own result, so another collection follows, which spares them a pass of their own.
- * Returns false if the eraser is stopping. */
-static bool collect_pending(struct eraser *e, uint64_t *ret_requests)
+/* Deletions that become known during a collection are often its own result, so another collection
+ * spares them a pass of their own. A request does not wait long for that. */
+static bool is_worth_collecting(struct eraser *e)
 {
+	return e->state.pending != 0 &&
+	       (has_used_quarters(e, e->state.pending, 2) || !eraser_has_open_request(e) ||
+		eraser_collection_seconds(e) < SHORT_COLLECTION_SECONDS);
+}
+
+/* Moves the pending deletions into the round (ER1). Returns false if the eraser is stopping. */
+static bool collect_pending(struct eraser *e)
+{
+	uint64_t covered_requests = 0;
 	struct erasure_state *s = &e->state;
 	int64_t history_seconds = erasure_history_seconds(&e->settings);
 	int64_t history_from = clock_real_seconds() - history_seconds - HISTORY_ERASURE_LAG_SECONDS;
@@ -264,7 +294,11 @@ static bool collect_pending(struct eraser *e, uint64_t *ret_requests)
 	(void)flusher_flush_now(e->db->flusher,
 				false); /* for the newest deletions and partitions */
 	update(e);
-	for (unsigned i = 0; i < COLLECTIONS_MAX && (i == 0 || s->pending != 0); i++) {
+	/* ER4 compares whole seconds, so the collection begins in a later one than the request. */
+	if (clock_real_seconds() <= s->requested &&
+	    !sleep_ms(e, 1000 - clock_real_us() / 1000 % 1000))
+		return false;
+	for (unsigned i = 0; i < COLLECTIONS_MAX && (i == 0 || is_worth_collecting(e)); i++) {
 		uint64_t requests = 0;
 
 		s->running = deletion_earlier(s->running, s->pending);
@@ -272,8 +306,11 @@ static bool collect_pending(struct eraser *e, uint64_t *ret_requests)
 		if (!collect_rows(e, &requests))
 			return false;
 		if (i == 0)
-			*ret_requests = requests;
+			covered_requests = requests;
 	}
+	pthread_mutex_lock(&e->lock);
+	e->requests.collected = covered_requests;
+	pthread_mutex_unlock(&e->lock);
 	if (s->running == 0)
 		return true;
 	s->is_collected = true;
@@ -284,12 +321,12 @@ static bool collect_pending(struct eraser *e, uint64_t *ret_requests)
 
 static void run_round(struct eraser *e)
 {
-	uint64_t requests = 0;
-
-	if (e->state.is_collected == 0 && !collect_pending(e, &requests))
+	if (e->state.is_collected == 0 && !collect_pending(e))
 		return;
+	update(e);
 	/* A file that was put back into bulk/ may contain an account that is erased elsewhere. */
-	bool checks_bulk = e->state.is_collected == 0 && requests > e->served_count;
+	bool checks_bulk = e->state.is_collected == 0 &&
+			   e->state.requests.collected > e->state.requests.served;
 
 	if (checks_bulk)
 		erase_pass_limit_to_bulk(e->pass);
@@ -297,8 +334,7 @@ static void run_round(struct eraser *e)
 		return;
 	update(e);
 	pthread_mutex_lock(&e->lock);
-	if (requests > e->served_count)
-		e->served_count = requests;
+	e->requests.served = e->requests.collected;
 	pthread_mutex_unlock(&e->lock);
 	set_activity(e, idle, 0);
 }
@@ -418,10 +454,29 @@ void eraser_leader_is_done(struct eraser *e, partition_id p, uint64_t round, log
 {
 	pthread_mutex_lock(&e->lock);
 	if (atomic_load(&e->signals[p.v].round) == round) {
+		e->signals[p.v].is_answered = true;
+		e->signals[p.v].leader_seq = seq;
 		atomic_store(&e->signals[p.v].seq, seq.v);
 		atomic_store(&e->signals[p.v].round, 0);
 	}
 	pthread_mutex_unlock(&e->lock);
+}
+
+/* Each further unavailable partition would cost another timeout. */
+void eraser_leader_is_silent(struct eraser *e, partition_id p)
+{
+	pthread_mutex_lock(&e->lock);
+	for (unsigned i = 0; e->signals[p.v].is_optional && i < e->db->identity.partitions; i++)
+		if (e->signals[i].is_optional)
+			atomic_store(&e->signals[i].round, 0);
+	pthread_mutex_unlock(&e->lock);
+}
+
+uint32_t eraser_collection_seconds(const struct eraser *e)
+{
+	uint64_t began_ms = atomic_load(&e->collection_began_ms); /* before the clock */
+
+	return (uint32_t)((clock_boot_ms() - began_ms) / 1000);
 }
 
 void eraser_note_in_sync(struct eraser *e, partition_id p)
@@ -444,11 +499,11 @@ log_seq eraser_log_limit(const struct eraser *e, partition_id p)
 static const struct erasure_request *find_or_add_request(struct eraser *e, uint64_t id)
 {
 	for (size_t i = 0; i < ERASER_REQUESTS_MAX; i++)
-		if (e->requests[i].id == id)
-			return &e->requests[i];
-	struct erasure_request *r = &e->requests[e->request_count++ % ERASER_REQUESTS_MAX];
+		if (e->requests.ring[i].id == id)
+			return &e->requests.ring[i];
+	struct erasure_request *r = &e->requests.ring[e->requests.count++ % ERASER_REQUESTS_MAX];
 
-	*r = (struct erasure_request){ id, e->request_count, clock_real_seconds() };
+	*r = (struct erasure_request){ id, e->requests.count, clock_real_seconds() };
 	return r;
 }
 
@@ -458,7 +513,7 @@ struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 	pthread_mutex_lock(&e->lock);
 	const struct erasure_request *r = find_or_add_request(e, id);
 	struct erasure_answer answer = {
-		.is_done = r->number <= e->served_count &&
+		.is_done = r->number <= e->requests.served &&
 			   (e->oldest_deletion == 0 || e->oldest_deletion > r->when),
 		.activity = e->activity == idle ? "starting" : e->activity,
 	};

@@ -16,6 +16,10 @@
  *        release cannot hide a deletion.
  *   ER3  A copy of a partition that is replaced or no longer updated counts as a deletion at the
  *        time when it was last in sync, because it may have missed one.
+ *   ER4  A copy that arrives or is deleted, and the removal of a guest, count as a deletion
+ *        DELETION_LAG_SECONDS ago, unless their rows are newer than a known collection. After a
+ *        request, the collection therefore also includes the partitions that are elsewhere, so that
+ *        later moves do not reopen the request.
  *
  * Thread: any, unless stated otherwise. The eraser has a thread of its own. */
 #ifndef STORAGE_ERASE_ERASER_H
@@ -60,6 +64,10 @@ void eraser_free(struct eraser **ret);
 uint64_t eraser_awaits_leader(struct eraser *e, partition_id p);
 /* The leader has deleted the rows in the log entries up to `seq`. */
 void eraser_leader_is_done(struct eraser *e, partition_id p, uint64_t round, log_seq seq);
+/* The leader did not answer. The round may then stop waiting for partitions that are elsewhere. */
+void eraser_leader_is_silent(struct eraser *e, partition_id p);
+/* Returns for how long the current collection has been running. */
+uint32_t eraser_collection_seconds(const struct eraser *e);
 
 /* ---- for the partitions; these accept NULL ---- */
 
@@ -80,7 +88,7 @@ struct erasure_answer {
 	const char *activity; /* a constant text for people */
 };
 /* Requests the erasure of everything that was deleted before the first call with this id, and
- * returns its progress. */
+ * returns its progress. A restart does not forget the request. */
 struct erasure_answer eraser_request(struct eraser *e, uint64_t id);
 
 struct eraser_figures {

@@ -1,4 +1,4 @@
-/* eraser_pending.c: keeps track of the oldest deletion that is not erased (ER2, ER3). */
+/* eraser_pending.c: keeps track of the oldest deletion that is not erased (ER2 to ER4). */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/erase/eraser_private.h"
@@ -20,6 +20,8 @@ void eraser_load(struct eraser *e)
 	}
 	(void)erasure_file_read(e->dir, s);
 	erasure_file_encode(s, &e->saved);
+	e->requests = s->requests;
+	e->oldest_deletion = 1; /* no request is done before the first update */
 	for (unsigned i = 0; i < s->partition_count; i++)
 		s->partitions[i].in_sync_at = s->partitions[i].saved_in_sync_at;
 }
@@ -33,6 +35,26 @@ static void add_pending(struct eraser *e, int64_t when)
 static int64_t unknown_time(const struct eraser *e, int64_t now)
 {
 	return now - e->settings.deadline_seconds / 2;
+}
+
+bool eraser_lacks_collection(const struct eraser *e, partition_id p)
+{
+	return e->state.requested != 0 &&
+	       e->state.partitions[p.v].collected_at <= e->state.requested;
+}
+
+/* ER4 */
+static void take_suspects(struct eraser *e, partition_id id, int64_t now)
+{
+	struct erasure_partition *known = &e->state.partitions[id.v];
+	struct suspect_rows rows = deletions_take_suspects(e->db->deletions, id);
+
+	if (known->collected_at > now) /* the clock was set back */
+		known->collected_at = 0;
+	if (rows.since != 0 && rows.since < known->collected_at &&
+	    rows.seq.v >= known->collected_seq)
+		rows.since = known->collected_at;
+	add_pending(e, rows.since);
 }
 
 static void take_deletions(struct eraser *e, int64_t now)
@@ -73,9 +95,13 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 	if (rc != OK)
 		return;
 	bool is_replaced = generation != known->generation;
+	bool is_rolled_back = applied.seq.v > 0 && applied.seq.v < known->collected_seq;
 
-	if (is_replaced)
-		add_pending(e, deletion_earlier(known->in_sync_at, now - DELETION_LAG_SECONDS));
+	/* While the node runs, suspect rows cover the more recent deletions. */
+	if (is_replaced && known->in_sync_at < now - DELETION_LAG_SECONDS)
+		add_pending(e, known->in_sync_at);
+	if (e->is_unchecked[id.v] && (is_replaced || is_rolled_back))
+		add_pending(e, now - DELETION_LAG_SECONDS);
 	if (e->is_unchecked[id.v] &&
 	    (is_replaced ||
 	     erasure_has_new_deletions((uint64_t)known->deleted_accounts, counts.deleted)))
@@ -118,6 +144,7 @@ void eraser_update_pending(struct eraser *e, int64_t now)
 		if (e->is_unchecked[i] || e->lost_account[i] ||
 		    store_pgen(e->db->store, id).generation != s->partitions[i].generation)
 			count_deletions(e, id, now);
+		take_suspects(e, id, now);
 		if (atomic_exchange(&e->signals[i].was_in_sync, false))
 			s->partitions[i].in_sync_at = now;
 	}

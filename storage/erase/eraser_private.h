@@ -12,19 +12,16 @@
 
 #include <pthread.h>
 
-enum { ERASER_REQUESTS_MAX = 64 }; /* an older request starts again when it is repeated */
-
 /* What other threads and the eraser's thread exchange about one partition. */
 struct partition_signals {
 	_Atomic uint64_t round;   /* that awaits the leader; 0: none. Changed under the lock */
 	_Atomic uint64_t seq;     /* that the rows here must reach; 0: they have */
 	_Atomic bool was_in_sync; /* since the last update of the pending deletions */
-};
 
-struct erasure_request {
-	uint64_t id;
-	uint64_t number; /* counts from 1 */
-	int64_t when;
+	/* Under the lock. */
+	bool is_optional; /* the partition had no rows here when the collection began */
+	bool is_answered; /* by the leader, with: */
+	log_seq leader_seq;
 };
 
 struct eraser {
@@ -44,13 +41,13 @@ struct eraser {
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	struct erasure_settings new_settings;
-	struct erasure_request requests[ERASER_REQUESTS_MAX];
-	uint64_t request_count, served_count;
+	struct erasure_requests requests; /* `state` has a copy for the file */
 	struct eraser_figures figures;
 	int64_t oldest_deletion; /* pending or running */
 	const char *activity;
 	const char *blocker; /* what the items in DIR/aside wait for; NULL: none blocks */
 	_Atomic bool is_stopping;
+	_Atomic uint64_t collection_began_ms;
 
 	/* The thread's. */
 	struct erasure_settings settings;
@@ -73,6 +70,9 @@ void eraser_update_pending(struct eraser *e, int64_t now);
 void eraser_save(struct eraser *e, bool is_final);
 /* Returns since when the oldest copy of a partition has been out of sync, or 0 (ER3). */
 int64_t eraser_oldest_copy(const struct eraser *e);
+
+/* ER4: returns whether the partition's last recorded collection does not cover the last request. */
+bool eraser_lacks_collection(const struct eraser *e, partition_id p);
 
 /* Returns whether a request waits for a round. The lock is not held. */
 bool eraser_has_open_request(struct eraser *e);

@@ -9,6 +9,7 @@
 static const char first_line[] = "tidemark-erasure 1\n";
 enum { LINE_BYTES = sizeof(first_line) - 1, NUMBER_BYTES = 8 };
 enum { HEAD_NUMBERS = 7, PROGRESS_NUMBERS = 4, PARTITION_NUMBERS = 3 };
+enum { REQUESTS_NUMBERS = 3 + 3 * ERASER_REQUESTS_MAX, COLLECTION_NUMBERS = 2 };
 /* Only this much of a key is stored, because the rest can be a name. */
 enum { KEY_PREFIX_BYTES = 3 };
 
@@ -50,6 +51,38 @@ static void take_progress(const uint8_t **at, struct kv_erasure *e)
 	*at += NUMBER_BYTES;
 }
 
+static void put_requests(struct buf *to, const struct erasure_state *s)
+{
+	put_number(to, s->requests.count);
+	put_number(to, s->requests.collected);
+	put_number(to, s->requests.served);
+	for (size_t i = 0; i < ERASER_REQUESTS_MAX; i++) {
+		put_number(to, s->requests.ring[i].id);
+		put_number(to, s->requests.ring[i].number);
+		put_number(to, (uint64_t)s->requests.ring[i].when);
+	}
+	for (unsigned i = 0; i < s->partition_count; i++) {
+		put_number(to, s->partitions[i].collected_seq);
+		put_number(to, (uint64_t)s->partitions[i].collected_at);
+	}
+}
+
+static void take_requests(const uint8_t *at, struct erasure_state *s)
+{
+	s->requests.count = (uint64_t)take_number(&at);
+	s->requests.collected = (uint64_t)take_number(&at);
+	s->requests.served = (uint64_t)take_number(&at);
+	for (size_t i = 0; i < ERASER_REQUESTS_MAX; i++) {
+		s->requests.ring[i].id = (uint64_t)take_number(&at);
+		s->requests.ring[i].number = (uint64_t)take_number(&at);
+		s->requests.ring[i].when = take_number(&at);
+	}
+	for (unsigned i = 0; i < s->partition_count; i++) {
+		s->partitions[i].collected_seq = (uint64_t)take_number(&at);
+		s->partitions[i].collected_at = take_number(&at);
+	}
+}
+
 void erasure_file_encode(const struct erasure_state *s, struct buf *ret)
 {
 	const int64_t head[HEAD_NUMBERS] = { s->pending,        s->running,      s->is_collected,
@@ -67,6 +100,8 @@ void erasure_file_encode(const struct erasure_state *s, struct buf *ret)
 		put_number(ret, (uint64_t)s->partitions[i].deleted_accounts);
 		put_number(ret, (uint64_t)s->partitions[i].saved_in_sync_at);
 	}
+	if (s->requests.count > 0)
+		put_requests(ret, s);
 	put_number(ret, XXH3_64bits(ret->at, ret->bytes));
 }
 
@@ -92,16 +127,23 @@ bool erasure_file_read(const char *dir, struct erasure_state *s)
 {
 	size_t numbers = HEAD_NUMBERS + 2 * PROGRESS_NUMBERS +
 			 (size_t)s->partition_count * PARTITION_NUMBERS;
-	size_t sum_at = LINE_BYTES + numbers * NUMBER_BYTES;
+	size_t requests_at = LINE_BYTES + numbers * NUMBER_BYTES;
+	size_t requests_bytes =
+		(REQUESTS_NUMBERS + (size_t)s->partition_count * COLLECTION_NUMBERS) * NUMBER_BYTES;
 	char *path = g_build_filename(dir, "erasure", NULL), *contents = NULL;
 	gsize bytes = 0;
+	bool exists = g_file_get_contents(path, &contents, &bytes, NULL);
+	bool has_requests = bytes == requests_at + requests_bytes + NUMBER_BYTES;
+	size_t sum_at = requests_at + (has_requests ? requests_bytes : 0);
 	bool is_valid =
-		g_file_get_contents(path, &contents, &bytes, NULL) &&
-		bytes == sum_at + NUMBER_BYTES && memcmp(contents, first_line, LINE_BYTES) == 0 &&
+		exists && bytes == sum_at + NUMBER_BYTES &&
+		memcmp(contents, first_line, LINE_BYTES) == 0 &&
 		be64_get((const uint8_t *)contents + sum_at) == XXH3_64bits(contents, sum_at);
 
 	if (is_valid)
 		decode_numbers((const uint8_t *)contents + LINE_BYTES, s);
+	if (is_valid && has_requests)
+		take_requests((const uint8_t *)contents + requests_at, s);
 	g_free(contents);
 	g_free(path);
 	return is_valid;

@@ -2,7 +2,8 @@
  * Without it the eraser assumes that no deletion was ever erased.
  *
  * Format 1: the line "tidemark-erasure 1", big-endian numbers of 8 bytes in the order of the structs
- * below, and the XXH3 of all preceding bytes.
+ * below, and the XXH3 of all preceding bytes. After the first request, the requests and the
+ * partitions' collections precede the checksum. Releases before 0.15.0 ignore such a file.
  *
  * Thread: any one. */
 #ifndef STORAGE_ERASE_ERASURE_FILE_H
@@ -11,12 +12,30 @@
 #include "storage/base/limits.h"
 #include "storage/kv/kv.h"
 
+enum { ERASER_REQUESTS_MAX = 64 }; /* an older request starts again when it is repeated */
+
+struct erasure_request {
+	uint64_t id;
+	uint64_t number; /* counts from 1 */
+	int64_t when;
+};
+
+struct erasure_requests {
+	uint64_t count;
+	uint64_t collected; /* so many preceded a collection that has ended */
+	uint64_t served;    /* and its pass */
+	struct erasure_request ring[ERASER_REQUESTS_MAX];
+};
+
 /* Times are in unix seconds, and 0 means none. */
 struct erasure_partition {
 	int64_t generation;
 	int64_t deleted_accounts; /* that are erased or pending */
 	int64_t saved_in_sync_at; /* an earlier value of the next field */
 	int64_t in_sync_at;       /* 0 if this node has no copy; not in the file */
+	/* ER4: from this entry on, no row belongs to what was deleted before this time. */
+	uint64_t collected_seq;
+	int64_t collected_at;
 };
 
 struct erasure_state {
@@ -28,6 +47,8 @@ struct erasure_state {
 	int64_t requested;       /* deletions up to this time are due immediately */
 	int64_t tracks_messages; /* 1 if deletions of messages become pending */
 	struct kv_erasure state, index; /* the progress of the current pass */
+
+	struct erasure_requests requests;
 
 	unsigned partition_count;
 	struct erasure_partition *partitions;

@@ -13,6 +13,7 @@ struct deletions {
 	struct deletion_times times;
 	struct packing_news packing;
 	bool *lost_account;
+	struct suspect_rows *suspects; /* by partition */
 };
 
 static void merge_times(struct deletion_times *to, const struct deletion_times *t)
@@ -31,8 +32,7 @@ void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t w
 	    (r->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED && r->directory_changed->erases))
 		t->oldest_account = deletion_earlier(t->oldest_account, when);
 	else if (r->what_case == TM__RECORD__WHAT_OWN_CHANGED && r->own_changed->forgotten)
-		t->oldest_account =
-			deletion_earlier(t->oldest_account, when - DELETION_LAG_SECONDS);
+		t->oldest_guest = deletion_earlier(t->oldest_guest, when - DELETION_LAG_SECONDS);
 	else if (r->what_case == TM__RECORD__WHAT_MESSAGES_EXPUNGED ||
 		 r->what_case == TM__RECORD__WHAT_MAILBOX_DELETED)
 		merge_times(t, &(struct deletion_times){ .oldest_message = when,
@@ -50,6 +50,7 @@ struct deletions *deletions_new(unsigned partitions)
 
 	d->partitions = partitions;
 	d->lost_account = mem_zalloc(partitions, sizeof(*d->lost_account));
+	d->suspects = mem_zalloc(partitions, sizeof(*d->suspects));
 	pthread_mutex_init(&d->lock, NULL);
 	return d;
 }
@@ -60,21 +61,42 @@ void deletions_free(struct deletions **d)
 		return;
 	pthread_mutex_destroy(&(*d)->lock);
 	free((*d)->lost_account);
+	free((*d)->suspects);
 	free(*d);
 	*d = NULL;
 }
 
-void deletions_add(struct deletions *d, partition_id p, const struct deletion_times *t)
+static void merge_suspects(struct suspect_rows *to, int64_t since, log_seq seq)
 {
-	if (d == NULL ||
-	    (t->oldest_account == 0 && t->oldest_message == 0 && !t->packing.has_packs))
+	if (to->since == 0 || seq.v < to->seq.v)
+		to->seq = seq;
+	to->since = deletion_earlier(to->since, since);
+}
+
+void deletions_add(struct deletions *d, partition_id p, log_seq after,
+		   const struct deletion_times *t)
+{
+	bool has_lost_account = t->oldest_account != 0 || t->oldest_guest != 0;
+
+	if (d == NULL || (!has_lost_account && t->oldest_message == 0 && !t->packing.has_packs))
 		return;
 	assert(p.v < d->partitions);
 	pthread_mutex_lock(&d->lock);
 	merge_times(&d->times, t);
 	d->packing.has_packs |= t->packing.has_packs;
 	d->packing.has_packed_bodies |= t->packing.has_packed_bodies;
-	d->lost_account[p.v] = d->lost_account[p.v] || t->oldest_account != 0;
+	d->lost_account[p.v] = d->lost_account[p.v] || has_lost_account;
+	if (t->oldest_guest != 0)
+		merge_suspects(&d->suspects[p.v], t->oldest_guest, after);
+	pthread_mutex_unlock(&d->lock);
+}
+
+void deletions_add_copy_at(struct deletions *d, partition_id p, log_seq seq)
+{
+	assert(p.v < d->partitions);
+	pthread_mutex_lock(&d->lock);
+	merge_suspects(&d->suspects[p.v], clock_real_seconds() - DELETION_LAG_SECONDS,
+		       seq.v == 0 ? (log_seq){ UINT64_MAX } : seq);
 	pthread_mutex_unlock(&d->lock);
 }
 
@@ -93,12 +115,23 @@ struct deletion_times deletions_take(struct deletions *d, bool *lost_account)
 	struct deletion_times t = d->times;
 
 	d->times = (struct deletion_times){ 0 };
-	for (unsigned i = 0; t.oldest_account != 0 && i < d->partitions; i++) {
+	for (unsigned i = 0; i < d->partitions; i++) {
 		lost_account[i] = lost_account[i] || d->lost_account[i];
 		d->lost_account[i] = false;
 	}
 	pthread_mutex_unlock(&d->lock);
 	return t;
+}
+
+struct suspect_rows deletions_take_suspects(struct deletions *d, partition_id p)
+{
+	assert(p.v < d->partitions);
+	pthread_mutex_lock(&d->lock);
+	struct suspect_rows rows = d->suspects[p.v];
+
+	d->suspects[p.v] = (struct suspect_rows){ 0 };
+	pthread_mutex_unlock(&d->lock);
+	return rows;
 }
 
 struct packing_news deletions_take_packing(struct deletions *d)

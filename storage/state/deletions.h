@@ -29,6 +29,7 @@ struct packing_news {
 struct deletion_times {
 	int64_t oldest_account; /* or push subscription */
 	int64_t oldest_message, newest_message;
+	int64_t oldest_guest; /* the removal of a deleted guest's rows; see deletions_add() */
 	struct packing_news packing;
 };
 
@@ -41,19 +42,32 @@ static inline int64_t deletion_earlier(int64_t a, int64_t b)
 /* Includes the record, which has the time `when`, if it deletes something. */
 void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t when);
 
+/* Rows that have left a partition, and may have belonged to an account that was deleted at `since`
+ * or later. */
+struct suspect_rows {
+	int64_t since; /* 0: there are none */
+	log_seq seq;   /* they were part of the state after this entry */
+};
+
 struct deletions; /* opaque */
 
 struct deletions *deletions_new(unsigned partitions); /* never NULL */
 void deletions_free(struct deletions **d);            /* accepts NULL, leaves NULL */
 
-/* Records deletions that were written to a partition's rows. `d` may be NULL. */
-void deletions_add(struct deletions *d, partition_id p, const struct deletion_times *t);
-/* Records that the rows of a replaced or unfinished copy of a partition were deleted. */
+/* Records deletions that were written to a partition's rows by the entries that follow `after`.
+ * Those of guests become suspect rows. `d` may be NULL. */
+void deletions_add(struct deletions *d, partition_id p, log_seq after,
+		   const struct deletion_times *t);
+/* Records that a copy of a partition as of `seq` arrives or is deleted. 0: it has no rows. */
+void deletions_add_copy_at(struct deletions *d, partition_id p, log_seq seq);
+/* Records that rows of any partition and age were deleted. */
 void deletions_add_copy(struct deletions *d);
 
 /* Returns and forgets the recorded times. Sets lost_account[p] for each partition in which an
  * account may have been deleted, and leaves the other elements unchanged. */
 struct deletion_times deletions_take(struct deletions *d, bool *lost_account);
+/* Returns and forgets the partition's suspect rows. */
+struct suspect_rows deletions_take_suspects(struct deletions *d, partition_id p);
 /* Returns and forgets the news of packs. */
 struct packing_news deletions_take_packing(struct deletions *d);
 

@@ -94,9 +94,10 @@ static void cut_done(struct flusher *fl, const struct cut *c, struct flush_state
 	if (fl->young != NULL)
 		young_drop(fl->young, f->p.partition, applied.seq);
 	pending_less(fl, s, bytes);
-	atomic_store(&f->flushed_seq, applied.seq.v);
+	log_seq previous = { atomic_exchange(&f->flushed_seq, applied.seq.v) };
+
 	tell_news(fl, c, f->p.partition);
-	deletions_add(fl->deletions, f->p.partition, cut_deletions(c));
+	deletions_add(fl->deletions, f->p.partition, previous, cut_deletions(c));
 	tell(f);
 }
 

@@ -77,6 +77,13 @@ int generation_applied(struct kv *state, const struct kv_snapshot *s, struct pge
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }
 
+log_seq generation_least_seq(struct kv *state, struct pgen p)
+{
+	struct log_pos applied;
+
+	return generation_applied(state, NULL, p, &applied) == OK ? applied.seq : (log_seq){ 1 };
+}
+
 /* ---- installing ---- */
 
 static int pointer_write(struct kv *state, partition_id p, struct span value)

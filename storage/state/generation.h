@@ -41,6 +41,9 @@ int generation_pointer_read(struct kv *state, partition_id p, struct generation_
 int generation_applied(struct kv *state, const struct kv_snapshot *s, struct pgen p,
 		       struct log_pos *ret);
 
+/* Returns the seq of generation_applied(), or 1 if it is unreadable. */
+log_seq generation_least_seq(struct kv *state, struct pgen p);
+
 /* Rows under `to` become the state of this partition as of `pos`, durably when this returns OK.
  * Whatever it returns, it can be called again. ERR_NO_SPACE: later. */
 int generation_install(struct kv *state, struct pgen to, struct log_pos pos);

@@ -203,6 +203,26 @@ def test_a_pass_is_rate_limited_and_continues_after_a_restart(node, end):
     assert bodies(log_in(node, "ann", create=False)) == [kept]
 
 
+def test_an_interrupted_upload_delays_an_erasure_for_minutes_and_a_restart_not_at_all(node):
+    def progress():
+        return node.admin.checked("GET", page)["nodes"][0]
+    node.admin.add("ann", "pw")
+    markers = {"upload": marker()}
+    c = log_in(node, "joe")
+    c.send_raw(b"a APPEND INBOX {9000000+}\r\n" + message(markers["upload"], 3000000))
+    wait_until(lambda: find(node.data, markers), step=0.2)
+    restart(node)
+    node.admin.delete("joe")
+    page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
+    wait_until(lambda: "leaders" in progress()["activity"], step=0.2)
+    node.clock.set_ahead(600 / DAY)
+    wait_until(lambda: progress()["done"], 60, step=0.2)
+    assert find(node.data, markers) == {}
+    restart(node)
+    wait_until(lambda: progress()["done"], step=0.2)
+    assert "erasure pass started" not in "".join(node.logs)
+
+
 @pytest.mark.slow
 def test_a_pass_waits_for_the_copy_that_a_backup_reads(node):
     markers = fill_account(log_in(node, "joe"))

@@ -1,5 +1,6 @@
 """A deleted account is erased from the files of all nodes, whichever roles they have had."""
 import os
+import threading
 
 import pytest
 
@@ -11,6 +12,82 @@ from lib.waiting import wait_until
 
 def found_on(cluster, nodes, markers):
     return {n: found for n in nodes if (found := find(cluster.data(n), markers))}
+
+
+def request_erasure(cluster, node, name):
+    """Returns the erasure's path."""
+    cluster.admin(node).delete(name)
+    return "/erasures/%d" % cluster.admin(node).checked("POST", "/accounts/%s/erase" % name)["id"]
+
+
+def wait_drained(cluster, node):
+    cluster.admin(node).checked("POST", "/cluster/nodes/%d" % node, {"state": "draining"})
+    cluster.wait_until(lambda s: s["healthy"] and all(
+        node not in (p["leader"], *p["followers"]) for p in s["partitions"]))
+
+
+@pytest.mark.ci
+def test_moves_and_restarts_do_not_reopen_an_erasure(make_cluster):
+    def undone():
+        return [n for n in cluster.admin(4).checked("GET", path)["nodes"] if not n["done"]]
+
+    def erasure_figures():
+        metrics = cluster.admin(4).metrics()
+        return (metrics["tidemark_erasure_passes_total"],
+                metrics["tidemark_erasure_pending_seconds"] > 0)
+    cluster = make_cluster(4, partitions=1)
+    joe = cluster.account()
+    append(cluster.connect(1, joe), message("joe"))
+    path = request_erasure(cluster, 4, joe.name)
+    wait_until(lambda: not undone(), step=0.2)
+    passes, is_pending = erasure_figures()
+    assert not is_pending
+
+    wait_drained(cluster, 1)  # Node 4 gets a snapshot, because the passes have truncated the log.
+    wait_until(lambda: erasure_figures() != (passes, False), step=0.2)
+    assert erasure_figures() == (passes, True) and not undone()
+
+    cluster.kill(2)
+    cluster.start(2)
+    cluster.wait_healthy()
+    wait_until(lambda: all(n["reached"] for n in undone()), step=0.2)
+    assert not undone()
+
+
+@pytest.mark.slow
+def test_an_erasure_that_ends_while_partitions_move_is_complete(make_cluster):
+    def move():
+        while not is_over.is_set():
+            for node in 1, 2, 3:
+                wait_drained(cluster, node)
+                append(writer, message("ann", 1000))
+                cluster.admin(4).checked("POST", "/cluster/nodes/%d" % node, {"state": "member"})
+                cluster.kill(node)
+                cluster.start(node)
+                cluster.wait_healthy()
+                moves.append(node)
+                if is_over.is_set():
+                    return
+    cluster = make_cluster(4, partitions=4)
+    accounts = [cluster.account() for _ in range(6)]
+    markers = {(a.name, kind): text for a in accounts
+               for kind, text in fill_account(cluster.connect(4, a)).items()}
+    writer = cluster.connect(4, cluster.account(), timeout=120)
+    is_over, moves = threading.Event(), []
+    mover = threading.Thread(target=move)
+    mover.start()
+    try:
+        wait_until(lambda: moves)
+        for a in accounts[1:]:
+            cluster.admin(4).delete(a.name)
+        path = request_erasure(cluster, 4, accounts[0].name)
+        wait_until(lambda: cluster.admin(4).checked("GET", path)["done"], 300, step=0.5)
+        assert found_on(cluster, cluster.ids(), markers) == {}
+        assert mover.is_alive()
+    finally:
+        is_over.set()
+        mover.join()
+    assert found_on(cluster, cluster.ids(), markers) == {}
 
 
 @pytest.mark.slow
