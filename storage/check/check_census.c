@@ -37,6 +37,14 @@ static int by_mailbox_id(const void *a, const void *b)
 			   ((const struct census_mailbox *)b)->id.v);
 }
 
+/* mailbox_find() needs this order, whereas the rows are in the order of their accounts. */
+static void sort_mailboxes_by_id(struct census *c)
+{
+	if (c->mailboxes.count > 0)
+		qsort(c->mailboxes.at, c->mailboxes.count, sizeof(struct census_mailbox),
+		      by_mailbox_id);
+}
+
 static const struct census_mailbox *mailbox_find(const struct census *c, mailbox_id id)
 {
 	struct census_mailbox key = { .id = id };
@@ -163,8 +171,7 @@ static void check_mailboxes(struct census *c)
 	const struct census_mailbox *m = c->mailboxes.at;
 
 	check_names(c);
-	if (c->mailboxes.count > 0)
-		qsort(c->mailboxes.at, c->mailboxes.count, sizeof(*m), by_mailbox_id);
+	sort_mailboxes_by_id(c);
 	if (c->counters.count > 0)
 		qsort(c->counters.at, c->counters.count, sizeof(struct census_counters),
 		      by_counters_mailbox);
@@ -216,6 +223,7 @@ static void check_usage(struct census *c)
 	const struct census_counters *n = c->counters.at;
 	size_t j = 0;
 
+	sort_mailboxes_by_id(c);
 	for (size_t i = 0; i < c->usages.count; i++) {
 		uint64_t bytes = 0;
 		uint64_t messages = 0;

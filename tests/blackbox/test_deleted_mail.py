@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from lib import imapc
+from lib.bitflips import assert_consistent
 from lib.mails import simple_mail
 from lib.popc import Pop
 from lib.server import ROOT, Server, binary, with_hooks
@@ -238,6 +239,22 @@ def server_that_keeps(days_ahead, options="keep-deleted: 14d, deleted-folder: Lo
 
 @pytest.mark.slow
 @pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
+def test_the_check_finds_a_folder_that_is_newer_than_other_accounts():
+    s = Server(extra="partitions: 1\n").start()
+    try:
+        for name in "ann", "bob", "eve", "joe":
+            s.admin.add(name, "pw")
+        s.admin.checked("PUT", "/accounts/ann/keep-deleted", {"days": 1})
+        with imapc.Client(s.host, s.ports["imap"]) as c:
+            c.login("ann", "pw")
+            put(c, "one")
+            delete(c)
+        assert s.stop() == 0
+        assert_consistent(s.data)
+    finally:
+        s.remove()
+
+
 def test_the_configuration_gives_it_to_all_and_it_is_emptied():
     with server_that_keeps(16) as s:
         s.admin.add("joe", "pw")
