@@ -25,6 +25,7 @@ from lib.waiting import let_time_pass, wait_until
 from tidemark.backup import words
 from tidemark.backup.anew import passwords_in
 from tidemark.backup.back import Known, known
+from tidemark.backup.everything import Merging, Part
 from tidemark.backup.identity import Identity
 from tidemark.backup.node import alone, wait_for_copy
 from tidemark.backup.pace import Done, Pace
@@ -1288,3 +1289,12 @@ def test_a_directory_in_use_is_no_copy():
         server.stop()
     finally:
         server.remove()
+
+
+@pytest.mark.parametrize("missing, problems", [(0, 0), (1, 1)])
+def test_a_backup_with_all_partitions_needs_no_other_node(missing, problems):
+    """For example, the cluster's fourth node has been drained."""
+    nodes = b"copies 3\n" + b"".join(b'%d {"state":"member"}\n' % n for n in (1, 2, 3, 4))
+    part = Part(SimpleNamespace(read=lambda content: [content]),
+                SimpleNamespace(node=1, missing=missing, files={"nodes": nodes}))
+    assert len(Merging("", 0, "", None).problems([part])) == problems

@@ -219,7 +219,7 @@ class Merging:
                          "or are missing, because the newest backup is damaged"
                          % (len(behind), parts[0].run.partitions, ", ".join(map(str, behind[:10]))))
         good = [part for part in parts if part not in self.damaged]
-        if lost := unseen(good):
+        if all(part.run.missing > 0 for part in good) and (lost := unseen(good)):
             found.append("accounts that were stored only on these nodes are missing: " + lost)
         return found
 
