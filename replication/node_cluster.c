@@ -8,6 +8,7 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/router/router_loop.h"
+#include "replication/transport/heartbeat.h"
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
@@ -170,9 +171,12 @@ static void on_node(struct node_cluster *c, const struct node_row *row)
 		(void)g_hash_table_add(c->removed, GUINT_TO_POINTER(row->id.v));
 	(void)pthread_mutex_unlock(&c->mutex);
 	if (row->id.v == c->node->db->identity.node) {
-		if (row->state == NODE_REMOVED) /* its peers ignore it, so its clients would hang */
-			loop_alarm_set(c->node->loops[0], &c->removal, REMOVED_GRACE_MILLISECONDS,
-				       refuse_as_removed);
+		if (row->state != NODE_REMOVED)
+			return;
+		/* Its peers ignore it, so its clients would hang. */
+		heartbeat_leave(peers_heartbeat(peers));
+		loop_alarm_set(c->node->loops[0], &c->removal, REMOVED_GRACE_MILLISECONDS,
+			       refuse_as_removed);
 		return;
 	}
 	if (row->state == NODE_REMOVED)

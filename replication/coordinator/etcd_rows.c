@@ -70,6 +70,7 @@ static enum etcd_verdict take_node(struct etcd *e, struct coordinator_row *row, 
 		return v;
 	n->row = row->node;
 	e->nodes_changed = true;
+	etcd_turn_soon(e); /* for etcd_nodes_remember() */
 	etcd_tell(e, COORDINATOR_ROW, row);
 	if (row->node.id.v == e->options.node.v)
 		etcd_register_look(e, &row->node);

@@ -295,7 +295,7 @@ static void beat(struct heartbeat *h, struct heartbeat_peer *p, uint64_t now)
 
 	p->beat_due = true;
 	(void)link_want(h->link, p->node);
-	if (silent && !p->silent)
+	if (silent && !p->silent && !atomic_load(&h->leaving))
 		log_warn("peer unreachable: no heartbeats", LOG_U64("peer", p->node.v));
 	p->silent = p->silent || silent;                             /* until it is heard */
 	if ((silent || is_unheard(p, now)) && now >= p->redial_ms) { /* link.c, N3 */

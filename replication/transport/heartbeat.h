@@ -142,7 +142,8 @@ uint64_t heartbeat_silent_since_ms(const struct heartbeat *h, node_id peer);
 uint64_t heartbeat_answered_ms(const struct heartbeat *h, node_id peer);
 /* It runs in this incarnation, as far as we know. False: it was never met. */
 bool heartbeat_peer_boot(const struct heartbeat *h, node_id peer, struct boot_id *ret);
-/* We are about to stop, and say so from now on, at once for the first time. */
+/* We are about to stop, and say so from now on, at once for the first time. Silent peers then
+ * cause no warning. */
 void heartbeat_leave(struct heartbeat *h);
 /* The peer says so: nobody should give it anything to lead. */
 bool heartbeat_peer_leaves(const struct heartbeat *h, node_id peer);
