@@ -125,7 +125,7 @@ def run(o):
         say("skipping the %s workload: %s" % (name, why))
     r = Run(target, history.History(head, o.history), seed, o.seconds,
             o.seconds * o.clients * len(o.only) / OPS_MOST, "%sverify-%08x-" % (
-                target.own, random.SystemRandom().randrange(1 << 32)))
+                target.own, random.SystemRandom().randrange(1 << 32)), o.pause)
     try:
         work(r, o)
     finally:

@@ -5,6 +5,7 @@ command that has no tag yet then has an unknown fate.
 """
 from __future__ import annotations
 
+import functools
 import ssl
 from collections.abc import Iterable
 from typing import Any, Optional, Union
@@ -31,6 +32,15 @@ class Lit:
 Part = Union[str, bytes, Lit]
 
 
+@functools.cache
+def shared_context(is_insecure: bool) -> ssl.SSLContext:
+    """Loading the system's CAs takes much longer than a handshake."""
+    context = verifying_context()
+    if is_insecure:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context
+
+
 class Target:
     """How to reach and enter the server."""
 
@@ -51,10 +61,7 @@ class Target:
         return "%s:%d" % self.endpoints[k % len(self.endpoints)]
 
     def context(self) -> ssl.SSLContext:
-        context = verifying_context()
-        if self.tls == "insecure":
-            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        return context
+        return shared_context(self.tls == "insecure")
 
     def owner(self, box: str) -> str:
         return self.owners.get(box, self.accounts[0])

@@ -15,10 +15,11 @@ LEAVE = 0.004            # how often, per op, a client leaves for another endpoi
 class Run:
     """What the clients of one run share."""
 
-    def __init__(self, target, history, seed, seconds, pace, prefix):
+    def __init__(self, target, history, seed, seconds, pace, prefix, pause):
         self.target, self.history, self.seed = target, history, seed
         self.began, self.seconds = time.monotonic(), seconds
         self.pace = pace           # seconds, at least, from one op of a client to its next
+        self.pause = pause         # likewise, as the user has requested
         self.prefix = prefix       # of the names of our mailboxes
         self.time_up = threading.Event()  # begin to end
         self.over = threading.Event()     # all clients stop
@@ -33,6 +34,7 @@ class Client:
 
     workload = "?"
     leave = LEAVE
+    is_in_last_round = False  # The verdict waits for it, so it makes no pauses in the end.
     told = staticmethod(told)
 
     def __init__(self, run, number):
@@ -102,8 +104,11 @@ class Client:
         """How this client writes the name of a mailbox."""
         return quote(self.run.target.name_for(self.account, box))
 
+    def pause(self):
+        return 0 if self.is_in_last_round and self.run.time_up.is_set() else self.run.pause
+
     def begin(self, kind, box, command):
-        wait = self.last + self.run.pace - time.monotonic()
+        wait = self.last + max(self.run.pace, self.pause()) - time.monotonic()
         if wait > 0:
             self.run.over.wait(wait)
         self.last = time.monotonic()
@@ -188,6 +193,9 @@ class Setup(Client):
     """The client that makes the mailboxes, reads them at the end and removes them."""
 
     workload = "setup"
+
+    def pause(self):
+        return 0
 
     def patiently(self, what, seconds=60.0):
         """what() until no connection is lost under it."""

@@ -45,6 +45,8 @@ class Rounds:
 
 
 class Follower(JmapClient):
+    is_in_last_round = True
+
     def __init__(self, run: Run, number: int, scope: Scope, rounds: Rounds) -> None:
         super().__init__(run, number)
         self.name, self.scope, self.rounds = "cache-%d" % number, scope, rounds
@@ -107,12 +109,13 @@ def write_cache(client: Client, cache: Cache, scope: Scope, number: int, **more:
 class Judge(Client):
     workload = "jmap"
     leave = 0.0
+    is_in_last_round = True
 
     def __init__(self, run: Run, by_jmap: Run, stage: Stage, rounds: Rounds) -> None:
         super().__init__(run, 0)
         self.name, self.stage, self.rounds = "jmap-judge", stage, rounds
         self.loader = JmapClient(by_jmap, 0)
-        self.loader.name = "jmap-loader"
+        self.loader.name, self.loader.is_in_last_round = "jmap-loader", True
         self.number, self.counted = 0, False
 
     def live(self) -> None:

@@ -110,6 +110,7 @@ class Writer(Client):
 
 class Follower(Client):
     workload = BOX
+    is_in_last_round = True
     leave = 0.0  # it breaks by itself
 
     def __init__(self, run, number, rounds):
@@ -271,6 +272,7 @@ class Judge(Client):
 
     workload = BOX
     leave = 0.0
+    is_in_last_round = True
 
     def __init__(self, run, rounds):
         super().__init__(run, 0)
