@@ -1,29 +1,23 @@
 """chaos.py: see tests/chaos/run."""
 import argparse
-import json
+import contextlib
 import os
 import random
 import re
 import shutil
 import signal
-import subprocess
 import sys
 import time
 
-from faults import Faults
-from lib import clients, matrix, nets, replicas
+from lib import matrix, nets, replicas
+from lib.checker import Checker
 from lib.clusters import Cluster
+from lib.faults import CRASH, Faults
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
 SERVES_LIMIT = 30.0   # seconds until every partition takes changes again after a fault
 WHOLE_LIMIT = 120.0   # ... until everything is whole again
-VERDICT_LIMIT = 240.0  # ... until the checker has its verdict, besides as long as it ran
-PREPARE_LIMIT = 60.0   # ... until its clients race
-GUESTS = ["ann", "bob"]  # demo shares its mailboxes with them
-JMAP_USER = "joe"
-# What a log may never say; and what it may say only if its disk was full or damaged.
-CRASH = re.compile(r"ERROR: \w+Sanitizer|runtime error:|Assertion .* failed|assertion failed")
+# What a log may say only if its disk was full or damaged.
 BAD = re.compile(r"level=error(?! msg=\"etcd is unreachable)")
 
 
@@ -60,47 +54,21 @@ class Chaos:
         self.failures.append(text)
         self.say("failed: " + text)
 
+    @contextlib.contextmanager
+    def checking(self):
+        try:
+            yield
+        except AssertionError as e:
+            self.fail(str(e))
+
     # ---- the course
-
-    def begin_checker(self):
-        c = self.cluster
-        servers, jmap = ([c.nodes[n][service + "s" * bool(self.net)] for n in c.ids()]
-                         for service in ("imap", "jmap"))
-        self.endpoints = dict(zip(servers + jmap, c.ids() * 2))
-        for name in GUESTS + [JMAP_USER]:
-            c.admin(c.ids()[0]).add(name, "demo")
-        self.log = open(os.path.join(c.dir, "verify.log"), "w")
-        return subprocess.Popen(
-            [os.path.join(ROOT, "ops", "verify"), "--server", *servers, "--user", "demo",
-             "--jmap", *jmap, "--jmap-user", JMAP_USER,
-             "--guests", *GUESTS, "--strict", "--seconds", str(self.options.seconds),
-             "--seed", str(self.options.seed), "--clients", "3",
-             "--history", os.path.join(c.dir, "history"),
-             "--plot", os.path.join(c.dir, "plot.html")] + ["--insecure"] * bool(self.net),
-            env=dict(os.environ, IMAP_PASSWORD="demo"), stdout=subprocess.PIPE, stderr=self.log,
-            text=True)
-
-    def wait_for_clients(self, checker):
-        """It prepares what they need through one connection, and gives up if that breaks."""
-        end = time.monotonic() + PREPARE_LIMIT
-        while not self.clients_race():
-            if checker.poll() is not None:
-                return
-            if time.monotonic() > end:
-                self.fail("the checker reported no operations within %d s" % PREPARE_LIMIT)
-                return
-            time.sleep(0.2)
-
-    def clients_race(self):
-        with open(self.log.name) as f:
-            return re.search(r"^ops/verify: +\d+ operations", f.read(), re.M) is not None
 
     def break_things(self, checker):
         known = self.faults.all()
         chosen = [n for n in (self.options.only.split(",") if self.options.only else known)
                   if n in known]
         end = self.begun + self.options.seconds - 5
-        while time.monotonic() < end and not self.failures and checker.poll() is None:
+        while time.monotonic() < end and not self.failures and checker.is_running():
             time.sleep(self.rng.uniform(0.5, 3))
             name = self.rng.choice(chosen)
             try:
@@ -113,33 +81,12 @@ class Chaos:
                 self.fail("after %s: %s" % (name, e))
             self.faults.whole_again()
 
-    def look_at_verdict(self, checker):
-        left = max(self.begun + self.options.seconds - time.monotonic(), 0)  # after a failure
-        try:
-            said, _ = checker.communicate(timeout=left + VERDICT_LIMIT + self.options.seconds)
-        except subprocess.TimeoutExpired:
-            checker.kill()
-            self.fail("the checker has no verdict")
-            return
-        verdict = json.loads(said.strip().rpartition("\n")[2] or "{}")
-        if checker.returncode != 0:
-            self.fail("the checker: %s" % json.dumps(verdict)[:4000])
-
-    def look_at_repairs(self):
-        try:
-            self.faults.repair_all()
-        except AssertionError as e:
-            self.fail(str(e))
-
-    def look_at_clients(self):
-        """Those of nodes that nothing happened to saw a pause and no error."""
-        told = clients.read(os.path.join(self.cluster.dir, "history"), self.endpoints,
-                            self.faults.excused, bool(self.faults.damaged))
+    def look_at_clients(self, checker):
+        told = checker.read_clients(self.faults)
         self.say("%d ops; longest on nodes that lived: %s" % (told.ops, ", ".join(
             "%.1f s (%s at %.1f)" % (t, k, at - self.begun) for t, k, at in told.longest)))
-        if told.errors:
-            self.fail("%d clients of nodes that lived were told: %s" % (
-                len(told.errors), "\n".join(told.errors[:5])))
+        with self.checking():
+            checker.check_clients(told)
 
     def look_at_logs(self):
         for node in sorted(self.cluster.nodes_ever):
@@ -163,14 +110,19 @@ class Chaos:
     def run(self):
         self.begun = time.monotonic()
         self.say("seed %d, in %s" % (self.options.seed, self.cluster.dir))
-        checker = self.begin_checker()
-        self.wait_for_clients(checker)
+        checker = Checker(self.cluster)
+        checker.start(self.options.seconds, self.options.seed, "--clients", "3",
+                      "--plot", os.path.join(self.cluster.dir, "plot.html"))
+        with self.checking():
+            checker.wait_for_clients()
         self.break_things(checker)
         self.say("%d faults; after the worst all was served again within %s s (%s)" % (
             len(self.served), *max(self.served, default=("?", "none"))))
-        self.look_at_verdict(checker)
-        self.look_at_repairs()
-        self.look_at_clients()
+        with self.checking():
+            checker.check_verdict()
+        with self.checking():
+            self.faults.repair_all()
+        self.look_at_clients(checker)
         self.look_at_logs()
         self.look_at_disks()
 

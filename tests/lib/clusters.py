@@ -23,8 +23,8 @@ from tidemark.process import is_alive
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 PREFIX = "tidemark cluster's-"
-PORTS = 120          # in a row, more than any cluster of the tests uses
-NODES_EVER = 12      # the last id that these are enough for
+NODE_PORTS = 10      # in a row, for each node and for etcd
+NODES_EVER = 11      # the highest id, unless a test passes another
 LOOPS = 4            # of each node; with fewer, each lane between nodes has only one channel
 OPS_LIMIT = 240.0    # seconds; one call of ops/cluster
 SETTLE_LIMIT = 60.0  # until everything is whole again
@@ -118,13 +118,14 @@ def spread(s, nodes):
 class Cluster:
     def __init__(self, nodes=3, etcd=1, partitions=16, args="", net=None, small_disks=(),
                  disk_bytes=disks.ROOMY, hanging_disks=(), options=(), program=None, data=None,
-                 jmap=False, cold=None, power_disks=False):
+                 jmap=False, cold=None, power_disks=False, last_node=NODES_EVER, env=None):
         """`options`: more lines for the section `cluster` of the configuration. With a `net`, which
         end() ends, its clients speak TLS: they are not on loopback. The nodes `small_disks` have
         their data on disks of `disk_bytes` that can get full, `hanging_disks` on some that can hang
         (self.disks). `program`: instead of the binary; `data`: a data directory to begin with.
         `jmap`: the nodes have the services "jmap" and "jmaps". `cold`: the value of --cold.
-        `power_disks`: each node and etcd has a disk that can lose power."""
+        `power_disks`: each node and etcd has a disk that can lose power. `last_node`: the highest
+        id that a node will get. `env`: more variables for ops/cluster and the nodes."""
         clear_left()
         self.dir = tempfile.mkdtemp(prefix=PREFIX)
         whose = os.path.join(self.dir, "owner")
@@ -132,7 +133,8 @@ class Cluster:
             f.write(started(os.getpid()))
         os.rename(whose + ".new", whose)  # another worker may read it at any moment
         self.net, self.disks = net, {}
-        self.env = dict(os.environ, TIDEMARKD=program or binary())
+        self.env = dict(os.environ, TIDEMARKD=program or binary(), **(env or {}))
+        self.last_node = last_node
         self.env.setdefault("ASAN_OPTIONS", "detect_leaks=0:abort_on_error=0:exitcode=99")
         self.env["TIDEMARK_ARGS"] = "--loops %s %s" % (  # The last --loops applies.
             self.env.get("TIDEMARK_LOOPS", LOOPS), self.env.get("TIDEMARK_ARGS", args))
@@ -155,7 +157,8 @@ class Cluster:
                 self.disks["etcd"] = disks.PowerDisk(os.path.join(self.dir, "etcd", "1", "data"))
             self.ops("up", "--nodes", nodes, *(["--etcd", etcd] if etcd else []),
                      "--partitions", partitions,
-                     "--base-port", free_ports(PORTS)[0], "--account", "demo:demo",
+                     "--base-port", free_ports(NODE_PORTS * (last_node + 1))[0],
+                     "--account", "demo:demo",
                      *(["--from", data] if data else []), *["--jmap"] * jmap,
                      *(["--cold", cold] if cold else []), limit=OPS_LIMIT)
         except BaseException:
@@ -336,7 +339,7 @@ class Cluster:
 
     def log_tails(self, lines=12):
         out = []
-        for n in range(1, NODES_EVER + 1):
+        for n in range(1, self.last_node + 1):
             text = self.log(n)
             if text:
                 out.append("--- node %d\n%s" % (n, "\n".join(text.splitlines()[-lines:])))
@@ -404,7 +407,7 @@ class Cluster:
     def complaints(self):
         """What a sanitizer or an assertion said."""
         out = []
-        for n in range(1, NODES_EVER + 1):
+        for n in range(1, self.last_node + 1):
             out += ["node %d: %s" % (n, x) for x in self.log(n).splitlines()
                     if "Sanitizer" in x or "runtime error" in x or "Assertion" in x]
         return out

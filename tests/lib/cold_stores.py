@@ -71,13 +71,14 @@ class S3Mock(http.server.ThreadingHTTPServer):
     """
     request_queue_size = 512
 
-    def __init__(self, folder, tls=None):
-        """`folder` receives the credentials file. `tls` is an SSLContext for localhost."""
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, folder, tls=None, host=None):
+        """`folder` receives the credentials file. `tls` is an SSLContext for localhost, or for
+        `host`, which is the machine's address in a test's network."""
+        super().__init__((host or "127.0.0.1", 0), Handler)
         if tls:
             self.socket = tls.wrap_socket(self.socket, True, do_handshake_on_connect=False)
-        self.url = "%s:%d/mail" % ("https://localhost" if tls else "http://127.0.0.1",
-                                   self.server_address[1])
+        origin = "https://" + (host or "localhost") if tls else "http://127.0.0.1"
+        self.url = "%s:%d/mail" % (origin, self.server_address[1])
         self.store = {"url": self.url, "credentials": write_credentials(str(folder))}
         self.objects, self.requests = {}, collections.Counter()
         self.secret, self.region, self.lifecycle = SECRET_KEY, REGION, None

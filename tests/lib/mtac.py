@@ -129,6 +129,8 @@ class Sasl(Connection):
 class Lookup(Connection):
     def reply(self):
         length = b"".join(iter(lambda: self.file.read(1) or b":", b":"))
+        if not length:
+            raise EOFError("the server closed the connection")
         text = self.file.read(int(length) + 1)
         assert text.endswith(b",")
         return text[:-1].decode()
@@ -144,6 +146,8 @@ class Policy(Connection):
         lines = ["request=smtpd_access_policy", *("%s=%s" % one for one in attributes.items())]
         self.sock.sendall(("\n".join(lines) + "\n\n").encode())
         action = self.file.readline().decode()
+        if not action:
+            raise EOFError("the server closed the connection")
         assert action.startswith("action=") and self.file.readline() == b"\n"
         return action.removeprefix("action=").rstrip("\n")
 

@@ -39,7 +39,8 @@ class Pop:
         got = []
         while True:
             line = self.file.readline()
-            assert line.endswith(b"\n"), line
+            if not line.endswith(b"\n"):
+                raise EOFError("the server closed the connection after %r" % line)
             if line == b".\r\n":
                 return b"".join(got)
             got.append(line[1:] if line.startswith(b".") else line)

@@ -60,12 +60,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class PushService(http.server.ThreadingHTTPServer):
     request_queue_size = 1024
 
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), Handler)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(certificates() + "/localhost.pem", certificates() + "/localhost.key")
+    def __init__(self, tls=None, host=None):
+        """`tls` is an SSLContext for `host`, which is the machine's address in a test's network."""
+        super().__init__((host or "127.0.0.1", 0), Handler)
+        if not tls:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(certificates() + "/localhost.pem",
+                                certificates() + "/localhost.key")
         self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
-        self.origin = "https://localhost:%d" % self.server_port
+        self.origin = "https://%s:%d" % (host or "localhost", self.server_port)
         self.devices = {}
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 

@@ -39,9 +39,11 @@ class Link:
                 threading.Thread(target=self.serve, args=(self.listener.accept()[0],),
                                  daemon=True).start()
 
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", self.find_port()))
+
     def serve(self, near):
-        with contextlib.suppress(OSError), near, \
-                socket.create_connection(("127.0.0.1", self.find_port())) as far:
+        with contextlib.suppress(OSError), near, self.connect() as far:
             back = threading.Thread(target=self.pump, args=(far, near), daemon=True)
             back.start()
             self.pump(near, far)

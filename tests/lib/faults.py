@@ -1,13 +1,14 @@
-"""faults.py: what can be done to a cluster. Each method is one fault: it is done, lasts for a moment
-drawn from the seed, and is undone.
+"""faults.py: what can be done to a cluster. Each method is one fault: it is done, lasts for a
+moment drawn from the seed, and is undone.
 
-Clients of a node that ends may be told anything; those of a node that is paused, cut off or full stand
-still for as long as that lasts; those of the others see a short pause. excuse() notes it.
+Clients of a node that ends may be told anything; those of a node that is paused, cut off or full
+stand still for as long as that lasts; those of the others see a short pause. excuse() notes it.
 """
 import concurrent.futures
 import contextlib
 import glob
 import os
+import re
 import signal
 import time
 
@@ -17,12 +18,16 @@ HEAL_LIMIT = 30.0        # seconds until a damaged node is whole, or says that i
 REPAIR_LIMIT = 120.0     # seconds without another fault until all known damage is repaired
 RESTART_LIMIT = 120.0    # seconds for each node, on a busy machine
 DELAY = (0.05, 0.5)      # seconds; jitter comes on top
+# What no fault justifies in a log.
+CRASH = re.compile(r"ERROR: \w+Sanitizer|runtime error:|Assertion .* failed|assertion failed")
 
 
 class Faults:
-    def __init__(self, cluster, rng, say):
-        self.cluster, self.rng, self.say = cluster, rng, say
-        self.excused = []    # [node, from, until, errors?]: its clients may stand still, or see errors
+    def __init__(self, cluster, rng, say, longest=float("inf")):
+        """`longest` limits the seconds for which a fault lasts."""
+        self.cluster, self.rng, self.say, self.longest = cluster, rng, say, longest
+        self.spared = set()  # nodes that only kill-all and restart-all end
+        self.excused = []    # [node, from, until, errors?]: its clients may stall, or see errors
         self.broken = set()  # nodes whose log may speak of errors
         self.damaged = set()  # nodes with a damaged file, which they may not have read yet
         self.first = set(cluster.ids())  # the checker talks to these
@@ -47,10 +52,17 @@ class Faults:
             e[2] = e[2] or now
 
     def a_while(self, least, most):
-        time.sleep(self.rng.uniform(least, most))
+        time.sleep(min(self.rng.uniform(least, most), self.longest))
 
     def a_node(self):
         return self.rng.choice(self.cluster.ids())
+
+    def a_victim(self):
+        return self.rng.choice(self.cluster.others(*self.spared))
+
+    def the_leader(self):
+        node = self.cluster.owner("demo")
+        return self.a_victim() if node in self.spared else node
 
     # ---- processes
 
@@ -62,10 +74,10 @@ class Faults:
         self.cluster.start(node)
 
     def kill_leader(self):
-        self.kill_for_a_while(self.cluster.owner("demo"))
+        self.kill_for_a_while(self.the_leader())
 
     def kill(self):
-        self.kill_for_a_while(self.a_node())
+        self.kill_for_a_while(self.a_victim())
 
     def kill_all(self):
         self.say("kill -9 all nodes")
@@ -77,7 +89,7 @@ class Faults:
             list(pool.map(self.cluster.start, self.cluster.ids()))
 
     def pause(self):
-        node, long = self.a_node(), self.rng.choice([0.2, 0.9, 1.5, 5, 20])
+        node, long = self.a_node(), min(self.rng.choice([0.2, 0.9, 1.5, 5, 20]), self.longest)
         self.say("pause node %d for %g s" % (node, long))
         self.excuse(node, errors=False)
         self.cluster.pause(node)
@@ -85,7 +97,7 @@ class Faults:
         self.cluster.resume(node)
 
     def stop(self):
-        node = self.a_node()
+        node = self.a_victim()
         self.say("stop node %d" % node)
         self.excuse(node)
         self.cluster.ops("stop", "--node", node)
@@ -103,9 +115,12 @@ class Faults:
         new = self.add()
         gone = self.rng.choice([new] + [n for n in self.cluster.ids() if n > 2])
         self.say("node %d came; drain and remove node %d" % (new, gone))
-        self.excuse(gone)
-        self.ops_or_replace("drain", "--node", gone)
-        self.cluster.ops("remove", "--node", gone)
+        self.drain_and_remove(gone)
+
+    def drain_and_remove(self, node):
+        self.excuse(node)
+        self.ops_or_replace("drain", "--node", node)
+        self.cluster.ops("remove", "--node", node)
         self.cluster.ops("status")
 
     # ---- etcd
@@ -113,8 +128,8 @@ class Faults:
     def an_etcd(self):
         return self.rng.choice([e["id"] for e in self.cluster.said["etcd"]])
 
-    def kill_etcd(self):
-        member = self.an_etcd()
+    def kill_etcd(self, member=None):
+        member = member or self.an_etcd()
         self.say("kill -9 etcd %d" % member)
         self.cluster.ops("kill", "--etcd", member)
         self.a_while(0, 8)
@@ -124,7 +139,7 @@ class Faults:
         member = self.an_etcd()
         self.say("pause etcd %d, and kill the owner" % member)
         self.cluster.etcd_signal(member, signal.SIGSTOP)
-        node = self.cluster.owner("demo")
+        node = self.the_leader()
         self.excuse(node)
         self.cluster.kill(node)
         self.a_while(0.2, 8)
@@ -143,7 +158,7 @@ class Faults:
     def spoilt_net(self):
         try:
             yield self.cluster.net
-            time.sleep(self.rng.choice([0.3, 1.2, 3, 8, 20]))
+            time.sleep(min(self.rng.choice([0.3, 1.2, 3, 8, 20]), self.longest))
         finally:
             self.cluster.net.mend()
 
@@ -213,9 +228,9 @@ class Faults:
         disk.widen()
 
     def damage(self):
-        """A node is killed, and a file of its log or its state is damaged. It is made whole from the
-        others; or it says clearly that it cannot be, and another one takes its place. The checker
-        keeps somebody to talk to. Repairs may be interrupted by any fault except this one."""
+        """A node is killed, and a file of its log or its state is damaged. It is made whole from
+        the others; or it says clearly that it cannot be, and another one takes its place. The
+        checker keeps somebody to talk to. Any fault except this one may interrupt a repair."""
         node = self.a_node()
         if not self.first & set(self.cluster.ids()) - self.broken - {node}:
             return
