@@ -10,9 +10,12 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/base/mistakes.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static const struct dialog_protocol protocol;
 
@@ -364,6 +367,8 @@ static void end(struct dialog *d)
 
 	lmtp_reset(s);
 	buf_free(&s->name);
+	if (mistake_active("lmtp-leaks-descriptor"))
+		(void)fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
 }
 
 static const struct dialog_protocol protocol = {

@@ -25,6 +25,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/mistakes.h"
 #include "storage/base/thread.h"
 #include "storage/datadir/db.h"
 #include "storage/mail/decode.h"
@@ -578,6 +579,8 @@ int main(int argc, char **argv)
 	process_memory_log_exhaustion();
 	if (!parse_options(argc, argv, &o))
 		return bad_options(&o);
+	if (TIDEMARK_HOOKS && !mistake_set(g_getenv("TIDEMARK_MISTAKE")))
+		return bad_usage("TIDEMARK_MISTAKE names no compiled-in mistake");
 	if (o.help) {
 		(void)printf("%s\n%s", usage, usage_options);
 		return EXIT_SUCCESS;

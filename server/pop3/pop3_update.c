@@ -8,6 +8,7 @@
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
+#include "storage/base/mistakes.h"
 
 static void next(struct pop3_session *s);
 
@@ -137,7 +138,7 @@ static void next(struct pop3_session *s)
 void pop3_update(struct pop3_session *s, bool expunge)
 {
 	s->state = UPDATE;
-	if (expunge)
+	if (expunge && !mistake_active("pop3-deletion-forgotten"))
 		maildrop_deleted(&s->drop, &s->todo);
 	uidset_subtract(&s->seen, &s->todo);
 	next(s);

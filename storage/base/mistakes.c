@@ -103,6 +103,10 @@ const char *const mistake_names[] = {
 	"discards-silently",           /* R22: committed entries that the leader lacks */
 	"resumption-not-recorded",     /* R22: a snapshot replaces them unnoticed */
 
+	/* The server's (tests/soak/mistakes.py). */
+	"pop3-deletion-forgotten", /* QUIT succeeds without the expunge */
+	"lmtp-leaks-descriptor",   /* in each session */
+
 	/* Those that the simulated driver, disk and etcd make. */
 	"no-dedup",                       /* an op that is repeated is evaluated again */
 	"stream-version-assumed",         /* R19: an item is taken to be of the receiver's */

@@ -1,0 +1,152 @@
+"""The faults of a soak: those of the chaos test, and those of its store, standby and witness.
+
+To add a fault, write its method, and list it in FAMILIES and in the table of logs.py.
+"""
+import collections
+import shutil
+import signal
+import time
+
+from lib import faults
+from sites import LAST_NODE
+
+FAMILIES = {
+    "kill": ["kill", "kill-leader", "stop", "kill-machine"],
+    "pause": ["pause"],
+    "network": ["cut-peer", "cut-peers", "cut-etcd", "cut-off", "lossy", "late"],
+    "etcd": ["kill-etcd", "pause-etcd", "kill-witness"],
+    "store": ["store-errors", "store-stalls", "store-truncates"],
+    "standby": ["pause-standby", "cut-standby"],
+    "add": ["add-node"],
+    "remove": ["remove-node"],
+    "restart": ["kill-all", "restart-all", "kill-standby"],
+}
+VETERAN = 1  # After the family "restart", this node keeps running, so that its growth shows.
+SERVES_LIMIT, WHOLE_LIMIT = 60.0, 180.0
+
+Period = collections.namedtuple("Period", "name since until")
+
+
+class SoakFaults(faults.Faults):
+    def __init__(self, site, rng, say, longest):
+        super().__init__(site.cluster, rng, say, longest)
+        self.site, self.spared = site, {VETERAN}
+        self.periods = []  # from each fault until the site was whole again
+
+    def families(self):
+        """Returns those of FAMILIES that this site can suffer."""
+        absent = [] if self.cluster.net else FAMILIES["network"]
+        if self.site.layout["etcd"] == 1:
+            absent = absent + ["kill-machine", "kill-witness"]
+        found = {family: [name for name in names if name not in absent]
+                 for family, names in FAMILIES.items()}
+        return {family: names for family, names in found.items() if names}
+
+    def is_possible(self, name):
+        count, layout = len(self.cluster.ids()), self.site.layout
+        if name == "add-node":
+            return count < layout["most_nodes"] and max(self.cluster.nodes_ever) < LAST_NODE
+        return name != "remove-node" or count > layout["nodes"]
+
+    def inflict(self, name):
+        self.periods.append(Period(name, time.monotonic(), float("inf")))
+        getattr(self, name.replace("-", "_"))()
+        self.wait_served(SERVES_LIMIT)
+        self.cluster.wait_healthy(WHOLE_LIMIT)
+        self.whole_again()
+        self.periods[-1] = self.periods[-1]._replace(until=time.monotonic())
+        self.say("... healthy")
+
+    def between(self, since, until=float("inf")):
+        """Returns the names of the faults in a period of the monotonic clock. Thread: any."""
+        return {p.name for p in self.periods if p.since <= until and p.until >= since}
+
+    def has_hit(self, node, since):
+        """Returns whether a fault justifies an error of the node's clients. Thread: any."""
+        return any(n == node and (until is None or until >= since)
+                   for n, _, until, _ in self.excused)
+
+    # ---- the size of the cluster
+
+    def add_node(self):
+        self.say("add a node")
+        self.cluster.add()
+
+    def remove_node(self):
+        node = self.rng.choice([n for n in self.cluster.ids() if n > 2])
+        self.say("drain and remove node %d" % node)
+        self.drain_and_remove(node)
+        shutil.rmtree(self.cluster.data(node))
+
+    # ---- two machines and a witness, each with a member of etcd
+
+    def kill_machine(self):
+        self.say("kill -9 etcd 2 with its node")
+        self.cluster.etcd_signal(2, signal.SIGKILL)
+        self.kill_for_a_while(2)
+        self.cluster.ops("start", "--etcd", 2)
+
+    def kill_witness(self):
+        self.kill_etcd(3)
+
+    # ---- the object store
+
+    def fail_store(self, fault):
+        self.say("the store fails: " + fault)
+        self.site.store.fail(fault)
+        try:
+            self.a_while(3, 20)
+        finally:
+            self.site.store.fail(None)
+
+    def store_errors(self):
+        self.fail_store(self.rng.choice(["503", "500", "close", "throttled"]))
+
+    def store_stalls(self):
+        self.fail_store("stall")
+
+    def store_truncates(self):
+        self.fail_store("truncate")
+
+    # ---- the standby
+
+    def pause_standby(self):
+        self.say("pause the standby")
+        self.site.standby.signal(signal.SIGSTOP)
+        self.a_while(1, 20)
+        self.site.standby.signal(signal.SIGCONT)
+
+    def cut_standby(self):
+        self.say("cut the standby's links")
+        for link in self.site.links:
+            link.allowance = 0
+        self.a_while(1, 20)
+        for link in self.site.links:
+            link.allowance = float("inf")
+
+    def kill_standby(self):
+        self.say("kill -9 the standby")
+        self.site.standby.kill()
+        self.a_while(0, 10)
+        self.site.standby.start()
+
+
+def schedule(families, rng, is_long):
+    """Returns the faults that a run must have, and an endless series that begins with them."""
+    def shuffled(names):
+        return rng.sample(names, len(names))
+
+    def series():
+        yield from first
+        while regular:
+            yield from shuffled(regular + [name for name in regular if name.endswith("-node")])
+        yield from iter(lambda: None, True)
+
+    regular = [name for family, names in families.items() if family != "restart" for name in names]
+    first = shuffled(regular if is_long else [rng.choice(names) for family, names in
+                                              families.items() if family != "restart"])
+    if {"add-node", "remove-node"} <= set(first):  # Otherwise, no node can be removed.
+        first.remove("add-node")
+        first.insert(0, "add-node")
+    first = shuffled(families.get("restart", [])) * is_long + first
+    return first, series()

@@ -1,0 +1,57 @@
+"""Checks the servers' logs: a warning or an error needs a recent fault that justifies it."""
+import datetime
+import re
+import time
+
+from faults import FAMILIES
+from lib.faults import CRASH
+from tally import require
+
+KILLS = FAMILIES["kill"] + ["kill-all", "restart-all", "pause-etcd"]  # which also kills a node
+NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"]
+ETCD_ABSENT = FAMILIES["etcd"] + FAMILIES["network"] + ["kill-machine", "pause"]
+STORE = FAMILIES["store"]
+
+# The beginning of a message, and the faults that justify it.
+JUSTIFIED = {
+    "peer unreachable: no heartbeats": NODE_ABSENT + ["add-node"],  # joined, but not started
+    "etcd is unreachable": ETCD_ABSENT,
+    "an etcd member does not answer": ETCD_ABSENT,
+    "the object store does not answer": STORE,
+    "cannot read a cold body": STORE,
+    "cannot write a cold heartbeat": STORE,
+    "cold round failed": STORE,
+    "packing is paused": STORE + NODE_ABSENT,
+    "cannot follow the main site": NODE_ABSENT + ["cut-standby", "pause-standby"],
+}
+AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
+LINE = re.compile(r'ts=(\S+)Z level=(?:warn|error) msg="?(.*)')
+
+
+class Logs:
+    def __init__(self, site, faults):
+        self.site, self.faults = site, faults
+        self.offsets = {}
+
+    def new_lines(self, path):
+        with open(path, "rb") as f:
+            f.seek(self.offsets.get(path, 0))
+            text = f.read().rpartition(b"\n")[0]
+            self.offsets[path] = self.offsets.get(path, 0) + len(text)
+        return text.decode(errors="replace").splitlines()
+
+    def is_justified(self, timestamp, message):
+        at = datetime.datetime.fromisoformat(timestamp + "+00:00").timestamp()
+        at += time.monotonic() - time.time()
+        recent = self.faults.between(at - AFTERMATH_SECONDS, at)
+        return any(message.startswith(text) and recent & set(names)
+                   for text, names in JUSTIFIED.items())
+
+    def check(self):
+        bad = []
+        for name, path in self.site.logs().items():
+            for line in self.new_lines(path):
+                found = LINE.match(line)
+                if CRASH.search(line) or found and not self.is_justified(*found.groups()):
+                    bad.append("%s: %s" % (name, line))
+        require(not bad, "no fault justifies %d lines:\n%s", len(bad), "\n".join(bad[:20]))

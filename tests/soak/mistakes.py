@@ -1,0 +1,30 @@
+"""Shows that the soak can fail: each compiled-in mistake must fail its own check."""
+import subprocess
+import sys
+
+from lib.server import with_hooks
+
+# The mistake (storage/base/mistakes.c), and the beginning of the failure that it must cause.
+MISTAKES = {
+    "pop3-deletion-forgotten": "audit imap: soak",
+    "rights-not-stored": "audit backup: Team of",
+    "lmtp-leaks-descriptor": "resource descriptors: that of the node",
+}
+
+
+def run(seed):
+    """Returns the exit code."""
+    if not with_hooks():
+        sys.exit("--mistakes needs a build with TIDEMARK_HOOKS")
+    missed = 0
+    for mistake, failure in MISTAKES.items():
+        done = subprocess.run([sys.executable, sys.argv[0], "--seed", str(seed), "--seconds", "60",
+                               "--only", "pause", "--mistake", mistake],
+                              stdout=subprocess.PIPE, text=True)
+        found = [line for line in done.stdout.splitlines() if " failed: " + failure in line]
+        is_caught = done.returncode == 1 and bool(found)
+        missed += not is_caught
+        print("%s: %s" % (mistake, found[0].strip()[:200] if is_caught else
+                          "not caught by its check:\n" + done.stdout), flush=True)
+    print("%d passed, %d failed" % (len(MISTAKES) - missed, missed))
+    return 1 if missed else 0
