@@ -287,6 +287,7 @@ static void send_to_worker(struct exchange *x)
 		send_response(x);
 		return;
 	}
+	x->request.command_ms = loop_now_ms(x->all->loop);
 	x->all->away++;
 	dialog_wait(&x->session->http.dialog);
 	exchange_resume(&x->request);

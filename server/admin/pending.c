@@ -6,7 +6,6 @@
 #include "server/auth/auth.h"
 #include "server/auth/stored_name.h"
 #include "storage/base/account_row.h"
-#include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/change/logins.h"
@@ -58,9 +57,8 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 	*p = (struct pending){
 		.ask = ask, .name = name, .key = name, .given = name, .accounts = a, .request = r
 	};
-	if (r->command_ms == 0)
-		r->command_ms = clock_boot_ms();
-	ask_for_command(ask, r->command_ms);
+	p->command_ms = r->command_ms;
+	ask_for_command(ask, p->command_ms);
 	p->right = r->user.right;
 	if (r->self != NULL)
 		p->self = arena_copy_message(ask_arena(ask), &r->self->base);
@@ -156,6 +154,14 @@ struct pending *pending_about_all(struct account_routes *a, struct request *r)
 	struct ask *ask = ask_new(a->loop);
 
 	return wait_with(a, r, ask, arena_strdup(ask_arena(ask), span_str("")));
+}
+
+struct ask *pending_new_ask(const struct pending *p)
+{
+	struct ask *ask = ask_new(p->accounts->loop);
+
+	ask_for_command(ask, p->command_ms);
+	return ask;
 }
 
 /* ---- answers ---- */

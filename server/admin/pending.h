@@ -61,10 +61,11 @@ typedef json_t *pending_tell(const struct pending *p, const Tm__AccountRow *row)
 /* In the arena of its ask; it may outlive request and listener. */
 struct pending {
 	struct ask *ask;
-	char *name;      /* the account's current name; empty: it is about all */
-	char *key;       /* for ops and reads */
-	char *given;     /* the name in the request, which may be a former one */
-	Tm__Asker *self; /* for ops, if the account's owner makes the request; otherwise NULL */
+	char *name;          /* the account's current name; empty: it is about all */
+	char *key;           /* for ops and reads */
+	char *given;         /* the name in the request, which may be a former one */
+	Tm__Asker *self;     /* for ops, if the account's owner makes the request; otherwise NULL */
+	uint64_t command_ms; /* the request's */
 	enum admin_right right;
 	const char *change; /* pending_changed() */
 	pending_tell *tell; /* pending_tell_account() */
@@ -79,6 +80,8 @@ struct pending {
  * account can be called so, the token may not change that account, or the server stops. */
 struct pending *pending_about(struct account_routes *a, struct request *r, struct span name);
 struct pending *pending_about_all(struct account_routes *a, struct request *r);
+/* Returns a further ask that shares the request's deadline (AK5). */
+struct ask *pending_new_ask(const struct pending *p);
 
 /* Finds the account for pending_about(), replaces *name with its stored spelling,
  * and returns true. Returns false if the request is answered or has to wait for the lookup. After

@@ -58,7 +58,7 @@ struct request {
 	uint64_t account_id; /* 0: there is no such account */
 	bool account_has_password;
 	bool is_audited;             /* Its entry for the audit log has been sent. */
-	uint64_t command_ms;         /* when it first waited for a partition (O11), or 0 */
+	uint64_t command_ms;         /* when it arrived (O11) */
 	struct pending *pending;     /* what it waits for */
 	struct request *prev, *next; /* in waiting */
 

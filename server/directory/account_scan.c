@@ -173,6 +173,7 @@ void account_scan(const struct account_scan_options *o)
 		struct ask *a = ask_new(o->loop);
 		struct scan_reader *k = arena_zalloc(ask_arena(a), sizeof(*k));
 
+		ask_for_command(a, o->command_ms);
 		k->scan = s;
 		k->part = &s->parts[i];
 		read_page(k, a);

@@ -11,6 +11,7 @@ typedef void account_scan_each(void *data, const Tm__ListedAccount *a);
 
 struct account_scan_options {
 	struct loop *loop;
+	uint64_t command_ms; /* for ask_for_command(); 0: the default */
 	unsigned partitions;
 	const Tm__ListAccounts *filter; /* copied */
 	/* Only the accounts with these keys, of which there is at least one; NULL: all accounts.

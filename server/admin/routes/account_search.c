@@ -36,6 +36,7 @@ static void scan(struct account_search *s, account_scan_each *each,
 		 void (*done)(void *data, bool is_complete))
 {
 	account_scan(&(struct account_scan_options){ .loop = s->pending->accounts->loop,
+						     .command_ms = s->pending->command_ms,
 						     .partitions = s->pending->accounts->partitions,
 						     .filter = &s->filter,
 						     .keys = s->keys->len > 0 ? s->keys : NULL,
@@ -189,5 +190,5 @@ void account_search(struct pending *p, const struct list_query *query, account_s
 	if (query->with_role) /* the member rows of a domain have no roles */
 		scan_all(s);
 	else
-		domain_find(ask_new(p->accounts->loop), query->domain, on_domain, s);
+		domain_find(pending_new_ask(p), query->domain, on_domain, s);
 }

@@ -116,6 +116,6 @@ void alias_search(struct pending *p, const struct list_query *query, alias_searc
 	read.contains = s->of_aliases.contains = arena_strdup(arena, span_str(query->search));
 	read.prefix = read.after = name_row_key(arena, "");
 	read.kind = TM__MEMBER_KIND__MEMBER_ALIAS;
-	directory_scan(ask_new(p->accounts->loop), p->accounts->partitions, &read,
-		       take_matching_alias, on_aliases_scanned, s);
+	directory_scan(pending_new_ask(p), p->accounts->partitions, &read, take_matching_alias,
+		       on_aliases_scanned, s);
 }

@@ -90,7 +90,7 @@ static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
 
 static void send_change(struct domain_change *c)
 {
-	struct ask *a = ask_new(c->pending->accounts->loop);
+	struct ask *a = pending_new_ask(c->pending);
 	Tm__Op *op = ask_op(a, domain_home(ask_arena(a), c->op->name), TM__OP__WHAT_CHANGE_DOMAIN);
 
 	op->change_domain = arena_copy_message(ask_arena(a), &c->op->base);
@@ -169,7 +169,7 @@ static void check_limits(struct domain_change *c)
 	if (c->op->action == TM__CHANGE_DOMAIN__ACTION__ADD &&
 	    (domain_limit(limits->accounts) != QUOTA_NONE ||
 	     domain_limit(limits->storage) != QUOTA_NONE))
-		domain_find(ask_new(c->pending->accounts->loop), c->op->name, on_existing, c);
+		domain_find(pending_new_ask(c->pending), c->op->name, on_existing, c);
 	else
 		send_change(c);
 }
@@ -203,7 +203,7 @@ void domain_change_start(struct pending *p, const Tm__ChangeDomain *op)
 	c->pending = p;
 	c->op = arena_copy_message(ask_arena(p->ask), &op->base);
 	if (op->alias_of[0] != '\0')
-		domain_find(ask_new(p->accounts->loop), op->alias_of, on_target, c);
+		domain_find(pending_new_ask(p), op->alias_of, on_target, c);
 	else
 		check_limits(c);
 }
