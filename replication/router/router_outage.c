@@ -21,6 +21,7 @@ enum {
 	OP_MIN_MILLISECONDS = 2000,
 	/* A command sends its next op within this time after the last one has failed. */
 	NEXT_OP_MILLISECONDS = 2000,
+	RECENT_MILLISECONDS = 10000, /* The partitions of one outage resume within this time. */
 };
 
 struct probe {
@@ -57,10 +58,32 @@ void router_suspect(struct router *r, partition_id p, uint64_t now_ms)
 						     now_ms - ROUTER_REPEAT_MILLISECONDS);
 }
 
+/* Returns when the longest of the node's recent outages ended, or 0. Two loops may race to record
+ * theirs, and either will do. */
+static uint64_t recent_outage_ended_ms(const struct router *r, uint64_t *ret_length_ms)
+{
+	const struct router *holder = r->node->routers[0];
+	uint64_t ended_ms = atomic_load(&holder->recent_outage.ended_ms);
+	bool is_recent = loop_now_ms(r->loop) < ended_ms + RECENT_MILLISECONDS;
+
+	*ret_length_ms = is_recent ? atomic_load(&holder->recent_outage.length_ms) : 0;
+	return is_recent ? ended_ms : 0;
+}
+
 void router_note_answer(struct router *r, partition_id p)
 {
-	if (suspected_since_ms(r, p) != 0)
-		atomic_store(&shared_outage(r, p)->since_ms, 0);
+	uint64_t since_ms = suspected_since_ms(r, p), longest_ms;
+
+	if (since_ms == 0)
+		return;
+	uint64_t now_ms = loop_now_ms(r->loop);
+
+	(void)recent_outage_ended_ms(r, &longest_ms);
+	if (now_ms > since_ms + longest_ms) {
+		atomic_store(&r->node->routers[0]->recent_outage.length_ms, now_ms - since_ms);
+		atomic_store(&r->node->routers[0]->recent_outage.ended_ms, now_ms);
+	}
+	atomic_store(&shared_outage(r, p)->since_ms, 0);
 }
 
 void router_note_op_timeout(struct router *r, partition_id p)
@@ -100,6 +123,17 @@ static bool follows_op_timeout(const struct router *r, partition_id p, uint64_t 
 	       loop_now_ms(r->loop) < timeout_ms + NEXT_OP_MILLISECONDS;
 }
 
+/* Returns how long an op may wait. The time that its command may just have spent in an outage is
+ * deducted, because often only reads resume. */
+static uint64_t op_wait_ms(const struct router *r, uint64_t command_ms)
+{
+	uint64_t length_ms, ended_ms = recent_outage_ended_ms(r, &length_ms);
+	uint64_t spent_ms = ended_ms > command_ms ? MIN(length_ms, ended_ms - command_ms) : 0;
+
+	return ROUTER_WAIT_MILLISECONDS -
+	       MIN(spent_ms, ROUTER_WAIT_MILLISECONDS - OP_MIN_MILLISECONDS);
+}
+
 uint64_t router_op_deadline_ms(const struct router *r, partition_id p, uint64_t command_ms)
 {
 	uint64_t now_ms = loop_now_ms(r->loop);
@@ -107,7 +141,7 @@ uint64_t router_op_deadline_ms(const struct router *r, partition_id p, uint64_t 
 
 	if (give_up_ms < now_ms + OP_MIN_MILLISECONDS || follows_op_timeout(r, p, command_ms))
 		return 0;
-	return MIN(give_up_ms, now_ms + ROUTER_WAIT_MILLISECONDS);
+	return MIN(give_up_ms, now_ms + op_wait_ms(r, command_ms));
 }
 
 /* ---- probes ---- */

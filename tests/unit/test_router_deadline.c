@@ -182,8 +182,8 @@ static void set_up(void)
 	leader.frames = 1;
 	ck_assert_int_eq(loop_create(0, &l), OK);
 	router = router_new(&node, l, NULL);
-	for (uint16_t p = 0; p < PARTITIONS; p++)
-		router_note(router, (partition_id){ p }, &c);
+	for (unsigned p = 0; p < PARTITIONS; p++)
+		router_note(router, (partition_id){ (uint16_t)p }, &c);
 }
 
 static void tear_down(void)
@@ -327,6 +327,22 @@ START_TEST(its_ops_do_so_even_if_reads_are_answered)
 }
 END_TEST
 
+START_TEST(an_op_gets_the_rest_of_the_deadline_when_reads_resume)
+{
+	uint64_t command_ms = now_ms;
+
+	lose_follower();
+	(void)send_read(0, command_ms);
+	pass(20000);
+	follower_died_ms = 0;
+	leader.has_lease = true;
+	expect_end(TM__OUTCOME__DONE, 0, 0);
+	pass(3000);
+	send_op(command_ms);
+	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS - 20000 - STEP_MS, SECOND_MS);
+}
+END_TEST
+
 START_TEST(lookups_fail_immediately_after_30_s_without_any_request)
 {
 	lose_follower();
@@ -384,6 +400,7 @@ int main(void)
 	tcase_add_test(t, a_slow_client_extends_it_even_in_an_outage);
 	tcase_add_test(t, the_requests_of_a_command_share_its_deadline);
 	tcase_add_test(t, its_ops_do_so_even_if_reads_are_answered);
+	tcase_add_test(t, an_op_gets_the_rest_of_the_deadline_when_reads_resume);
 	tcase_add_test(t, lookups_fail_immediately_after_30_s_without_any_request);
 	tcase_add_loop_test(t, lookups_and_old_commands_wait_for_a_later_failover, 0, 2);
 	tcase_add_test(t, a_healthy_partition_gets_no_probes);
