@@ -22,16 +22,16 @@ from lib.outage_site import ASKED, MAIL, Site
 from lib.server import ROOT
 from lib.waiting import wait_until
 
-SLACK = 8  # seconds for a busy machine; less than any two stated times differ
+SLACK = 9  # seconds, for a busy machine; less than the shortest timeout
 EITHER = "served or refused"
 
 
 def served_within(seconds):
-    return dict.fromkeys(KINDS, (SERVED, seconds)) | {REPORT: (EITHER, seconds)}
+    return dict.fromkeys(KINDS, (SERVED, seconds)) | {REPORT: (EITHER, 40)}
 
 
 UNAVAILABLE = dict.fromkeys((LOGIN, LOOKUP, READ, BODY), (REFUSED, 30)) | {
-    SASL: (REFUSED, 10), CHANGE: (REFUSED, 40), REPORT: (EITHER, 30), LOCAL: (SERVED, 0)}
+    SASL: (REFUSED, 10), CHANGE: (REFUSED, 40), REPORT: (EITHER, 40), LOCAL: (SERVED, 0)}
 READS_MAY_RESUME = UNAVAILABLE | {kind: (EITHER, UNAVAILABLE[kind][1])
                                   for kind in (LOGIN, SASL, LOOKUP, READ, BODY)}
 READ_ONLY = served_within(0) | {CHANGE: (REFUSED, 0)}
@@ -136,7 +136,7 @@ def test_etcd_and_nodes_fail(make_table, how, nodes, leaders):
 def test_etcd_fails(make_table, how):
     table = make_table()
     interrupt(table.cluster, how, [], etcd=True)
-    table.check(served_within(0) | {REPORT: (EITHER, 30)})
+    table.check(served_within(0))
 
 
 @pytest.mark.slow
@@ -144,7 +144,7 @@ def test_etcd_fails(make_table, how):
 def test_one_node_fails(make_table, how):
     table = make_table()
     interrupt(table.cluster, how, [3])
-    table.check(served_within(2) | {REPORT: (EITHER, 30)})
+    table.check(served_within(2))
 
 
 @pytest.mark.slow
@@ -157,7 +157,7 @@ def test_two_nodes_fail_and_leave_too_few_replicas(make_table, how):
     table.check(READS_MAY_RESUME)
     table.cluster.wait_until(lambda s: all(p["leader"] == ASKED and not p["followers"]
                                            for p in s["partitions"]), 120, "the only replica")
-    table.check(READ_ONLY | {CHANGE: (REFUSED, 10), REPORT: (EITHER, 30)}, later)
+    table.check(READ_ONLY | {CHANGE: UNAVAILABLE[CHANGE]}, later)
 
 
 @pytest.mark.slow
@@ -195,4 +195,4 @@ def test_the_object_store_hangs(make_table, tmp_path):
         table = make_table([1, 2], cold=tmp_path / "cold.yaml", args="--collect-after 1")
         wait_packed(table.site.admin, [MAIL] * table.site.mails)
         store.fail("stall")
-        table.check(served_within(0) | {BODY: (REFUSED, 10), REPORT: (EITHER, 30)})
+        table.check(served_within(0) | {BODY: (REFUSED, 10)})

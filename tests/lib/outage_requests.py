@@ -29,7 +29,7 @@ LOOKUP = "lookup"  # rows, for the MTA
 READ = "read"
 BODY = "body"      # a read of a stored message
 CHANGE = "change"
-REPORT = "report"  # whatever is available
+REPORT = "report"  # whatever is available; it may record that it was requested
 LOCAL = "local"    # no partition
 KINDS = LOGIN, SASL, LOOKUP, READ, BODY, CHANGE, REPORT, LOCAL
 
@@ -295,7 +295,13 @@ def jmap_verdict(r):
 
 
 @row(LOGIN, "jmap.listen", "jmap.tls")
+def first_request(client):
+    return lambda: jmap_verdict(client.jmap_calls(["Core/echo", {}]))
+
+
+@row(REPORT, "jmap.listen")
 def session(client):
+    client.jmap_account()
     return lambda: http_verdict(client.jmap("GET", "/.well-known/jmap"))
 
 
@@ -315,7 +321,7 @@ def several_sets(client):
 
 @row(CHANGE, "jmap.listen")
 def upload(client):
-    path = "/jmap/upload/%s/" % client.jmap_account()
+    path = "/jmap/upload/%s" % client.jmap_account()
     return lambda: http_verdict(client.jmap("POST", path, LARGE_MAIL))
 
 

@@ -65,8 +65,7 @@ class Site:
                 break
         if self.users:
             self.users.passwords[a.name] = a.password
-        self.admin.checked("POST", "/accounts",
-                           {"name": a.name} | ({} if self.users else {"password": a.password}))
+        self.admin.add(a.name, None if self.users else a.password)
         return a
 
     def add_mail(self, account):
