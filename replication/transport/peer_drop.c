@@ -6,8 +6,13 @@
 
 #include <assert.h>
 
-/* A peer's drops belong together unless they pause for this long. */
-enum { EPISODE_GAP_MILLISECONDS = 10 * 1000 };
+enum {
+	/* A peer's drops form one episode unless they pause for this long. */
+	EPISODE_GAP_MILLISECONDS = 10 * 1000,
+	/* Its episodes form a series unless they pause for this long, as on a slow link. */
+	SERIES_GAP_MILLISECONDS = 60 * 1000,
+	SERIES_WARN_MILLISECONDS = 10 * 60 * 1000,
+};
 
 static const struct {
 	const char *name;
@@ -70,8 +75,13 @@ void peer_drops_init(struct peer_drops *d, struct metrics *m, const char *lane)
 /* One peer is followed at a time; the next one's turn comes when its drops have ended. */
 static void extend_episode(struct drop_episode *e, node_id peer, uint64_t now_ms)
 {
-	if (e->last_ms == 0 || now_ms - e->last_ms >= EPISODE_GAP_MILLISECONDS)
-		*e = (struct drop_episode){ .peer = peer, .first_ms = now_ms };
+	if (e->last_ms == 0 || now_ms - e->last_ms >= EPISODE_GAP_MILLISECONDS) {
+		if (e->peer.v != peer.v || e->last_ms == 0 ||
+		    now_ms - e->last_ms >= SERIES_GAP_MILLISECONDS)
+			e->series_ms = now_ms;
+		e->peer = peer;
+		e->first_ms = now_ms;
+	}
 	if (e->peer.v == peer.v)
 		e->last_ms = now_ms;
 }
@@ -87,7 +97,8 @@ void peer_drops_count(struct peer_drops *d, enum peer_drop why, node_id peer, ui
 	extend_episode(episode, peer, now_ms);
 	if (d->log[why].told_ms != 0 && now_ms - d->log[why].told_ms < PEER_DROP_LOG_MILLISECONDS)
 		return;
-	bool persists = now_ms - episode->first_ms >= PEER_DROP_LOG_MILLISECONDS;
+	bool persists = now_ms - episode->first_ms >= PEER_DROP_LOG_MILLISECONDS ||
+			now_ms - episode->series_ms >= SERIES_WARN_MILLISECONDS;
 
 	log_at(persists || !is_transient[why] ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
 	       "dropped messages between nodes", LOG_STR("lane", d->lane),

@@ -1,7 +1,7 @@
 /* peer_drop.h: why something that nodes said to each other was dropped. Every drop is counted, and
  * told once per reason and minute; nothing else ever happens because of one: the protocols above
  * repeat what they need (N2). The drops that a restart causes are a warning only if they continue
- * for a minute. */
+ * for a minute, or recur for ten. */
 #ifndef REPLICATION_TRANSPORT_PEER_DROP_H
 #define REPLICATION_TRANSPORT_PEER_DROP_H
 
@@ -46,6 +46,7 @@ const char *peer_drop_name(enum peer_drop why);
 struct drop_episode {
 	node_id peer;
 	uint64_t first_ms, last_ms;
+	uint64_t series_ms; /* when the first of this peer's recent episodes began */
 };
 
 /* The book of one lane. Thread: the lane's. */

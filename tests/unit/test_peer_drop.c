@@ -64,6 +64,14 @@ START_TEST(drops_that_continue_are_a_warning)
 }
 END_TEST
 
+START_TEST(drops_that_keep_recurring_are_a_warning)
+{
+	for (int i = 0; i < 30; i++, now_ms += 29000)
+		drop_for(1, DROP_QUEUE_FULL, 2, 1);
+	ck_assert(was_logged("level=warn"));
+}
+END_TEST
+
 START_TEST(a_wrong_key_is_a_warning_immediately)
 {
 	drop_for(1, DROP_UNKNOWN_KEY, 2, 1);
@@ -80,6 +88,7 @@ int main(void)
 	tcase_add_checked_fixture(c, setup, teardown);
 	tcase_add_loop_test(c, restarts_cause_no_warning, 0, 5);
 	tcase_add_loop_test(c, drops_that_continue_are_a_warning, 1, 4);
+	tcase_add_test(c, drops_that_keep_recurring_are_a_warning);
 	tcase_add_test(c, a_wrong_key_is_a_warning_immediately);
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_NORMAL);
