@@ -386,7 +386,8 @@ set(LIBS_test_token_table tm_storage_index)
 set(LIBS_test_forwarding tm_replication -Wl,--wrap=peer_frame_send -Wl,--wrap=peer_frame_force)
 set(LIBS_test_router_deadline tm_replication -Wl,--wrap=peer_frame_send -Wl,--wrap=peer_frame_force
 	-Wl,--wrap=clock_boot_ms -Wl,--wrap=loop_now_ms -Wl,--wrap=loop_timer_new
-	-Wl,--wrap=peers_heartbeat -Wl,--wrap=heartbeat_silent_since_ms)
+	-Wl,--wrap=peers_heartbeat -Wl,--wrap=heartbeat_silent_since_ms -Wl,--wrap=router_here
+	-Wl,--wrap=partition_offer_op)
 set(LIBS_test_router_watch tm_replication -Wl,--wrap=peer_frame_force -Wl,--wrap=router_partition
 	-Wl,--wrap=router_here -Wl,--wrap=router_whom -Wl,--wrap=router_target)
 set(LIBS_test_indexer tm_storage_datadir)

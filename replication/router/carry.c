@@ -29,6 +29,7 @@ struct carry {
 	Tm__Visitor *who;  /* NULL: unknown */
 	mailbox_id mailbox;
 	struct uidset uids;
+	uint64_t command_ms; /* The ops that end a move have their own deadlines. */
 	bool move, some, ahead_only;
 	uint32_t source_use; /* the special use of `mailbox`, once it has been read */
 	client_id client;    /* of the ops at the source */
@@ -291,6 +292,7 @@ static void copy_in(struct carry *c)
 	c->copy_in.lasting = c->move;
 	op->what_case = TM__OP__WHAT_COPY_IN;
 	op->copy_in = &c->copy_in;
+	c->op.command_ms = c->command_ms;
 	if (tm__op__get_packed_size(op) + OP_FIXED_BYTES <= PEER_FRAME_MAX_BYTES) {
 		send_op(c, &c->id, c->copy_number, on_copied_in);
 		return;
@@ -350,6 +352,7 @@ static void begin_move(struct carry *c)
 	c->begin_move.asker = c->to_asker;
 	op->what_case = TM__OP__WHAT_BEGIN_MOVE;
 	op->begin_move = &c->begin_move;
+	c->op.command_ms = c->command_ms;
 	send_op(c, &c->client, ++c->number, on_begun);
 }
 
@@ -477,7 +480,7 @@ static void read_source(struct carry *c, bool chunks)
 	c->request.uids = uidset_encode_arena(&c->uids, &c->arena);
 	c->request.chunks = chunks;
 	c->request.reader = c->reader;
-	c->read = (struct read_call){ .owner = c, .frame = on_frame };
+	c->read = (struct read_call){ .owner = c, .frame = on_frame, .command_ms = c->command_ms };
 	tm__read__init(&c->read.read);
 	c->read.read.account = c->from_account;
 	c->read.read.asker = c->from_asker;
@@ -524,6 +527,7 @@ struct carry *carry_begin(struct router *r, const struct carry_order *o,
 	}
 	c->mailbox = o->mailbox;
 	uidset_copy(&c->uids, o->uids);
+	c->command_ms = o->command_ms;
 	c->move = o->move;
 	c->some = o->some;
 	c->ahead_only = o->ahead_only;

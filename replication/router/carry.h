@@ -28,6 +28,7 @@ struct carry_order {
 	const Tm__Asker *to_asker;
 	const char *to_mailbox;
 	const Tm__Visitor *who; /* for the history of both accounts; may be NULL */
+	uint64_t command_ms;    /* as in struct op_call */
 	bool move;
 	bool some; /* messages that do not exist are left out; else it is GONE */
 	/* Only the chunks go ahead. The caller sends the CopyIn (carry_cargo()), within an op of

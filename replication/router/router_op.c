@@ -39,6 +39,7 @@ static void link_op(struct router *r, struct op_call *c)
 	c->tried = 0;
 	c->refused = false;
 	c->attempts = 0;
+	c->next_try_ms = 0; /* The caller's previous op may have been refused. */
 	c->withdrawing = false;
 	c->prev = NULL;
 	c->next = r->ops;
@@ -59,7 +60,7 @@ static void note_result(struct router *r, const struct op_call *c, Tm__Outcome o
 	partition_id p = { (uint16_t)c->op.partition };
 
 	if (outcome == TM__OUTCOME__DONE)
-		router_note_answer(r, p);
+		router_note_op_done(r, p);
 	else if (c->attempts > 0 && !c->late && loop_now_ms(r->loop) >= c->deadline_ms)
 		router_note_op_timeout(r, p);
 }

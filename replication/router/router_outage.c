@@ -86,6 +86,12 @@ void router_note_answer(struct router *r, partition_id p)
 	atomic_store(&shared_outage(r, p)->since_ms, 0);
 }
 
+void router_note_op_done(struct router *r, partition_id p)
+{
+	r->outages[p.v].op_timeout_ms = 0;
+	router_note_answer(r, p);
+}
+
 void router_note_op_timeout(struct router *r, partition_id p)
 {
 	r->outages[p.v].op_timeout_ms = loop_now_ms(r->loop);

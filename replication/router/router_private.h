@@ -114,6 +114,7 @@ void router_tick_outages(struct router *r, uint64_t now_ms);
 void router_suspect(struct router *r, partition_id p, uint64_t now_ms);
 /* Records that the partition has answered under its lease. */
 void router_note_answer(struct router *r, partition_id p);
+void router_note_op_done(struct router *r, partition_id p);
 void router_note_op_timeout(struct router *r, partition_id p);
 /* Returns when the partition's outage ends a wait, or UINT64_MAX if it has none. */
 uint64_t router_give_up_ms(const struct router *r, partition_id p, uint64_t not_before_ms);

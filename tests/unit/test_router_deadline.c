@@ -1,5 +1,6 @@
 /* test_router_deadline.c: how long a command waits (O11, O12). The real router runs on a simulated
  * clock, against a model of the leader of two partitions. */
+#include "replication/router/carry.h"
 #include "replication/router/router_private.h"
 #include "replication/transport/heartbeat.h"
 #include "storage/base/err.h"
@@ -15,6 +16,8 @@ struct heartbeat *__wrap_peers_heartbeat(const struct peers *p);
 uint64_t __wrap_heartbeat_silent_since_ms(const struct heartbeat *h, node_id peer);
 bool __wrap_peer_frame_send(struct peer_frame *f);
 void __wrap_peer_frame_force(struct peer_frame *f);
+struct partition *__wrap_router_here(const struct router *r, partition_id p);
+int __wrap_partition_offer_op(struct partition *p, struct op_job *j);
 
 enum { SELF = 1, LEADER = 2, FOLLOWER = 3, PARTITIONS = 2 };
 enum { STEP_MS = 50, SECOND_MS = 1000, DEADLINE_MS = 30000, NEVER_MS = 200000 };
@@ -30,7 +33,9 @@ static struct {
 	uint64_t work_ms; /* that it needs for a client's read */
 	uint32_t frames;  /* of that read */
 	GList *reads;
-	unsigned received; /* reads and ops; it never answers an op */
+	unsigned received;  /* reads and ops; it never answers an op */
+	bool is_local;      /* it runs on the router's loop */
+	struct op_job *job; /* the last op that it has received there */
 } leader;
 
 static uint64_t now_ms, follower_died_ms;
@@ -71,6 +76,30 @@ uint64_t __wrap_heartbeat_silent_since_ms(const struct heartbeat *h, node_id pee
 }
 
 /* ---- the leader ---- */
+
+struct partition *__wrap_router_here(const struct router *r, partition_id p)
+{
+	(void)r;
+	(void)p;
+	return leader.is_local ? (struct partition *)&leader : NULL;
+}
+
+int __wrap_partition_offer_op(struct partition *p, struct op_job *j)
+{
+	(void)p;
+	leader.job = j;
+	return OK;
+}
+
+static void commit_local_op(void)
+{
+	Tm__OpResult done = TM__OP_RESULT__INIT;
+
+	ck_assert_ptr_nonnull(leader.job);
+	struct op_job *job = g_steal_pointer(&leader.job);
+
+	job->reply(job, &done);
+}
 
 static void reply(const struct held_read *h, enum peer_frame_kind kind, const ProtobufCMessage *m)
 {
@@ -236,15 +265,30 @@ static void on_result(struct op_call *c, const Tm__OpResult *r)
 	outcome = r->outcome;
 }
 
+static void on_late(struct op_call *c)
+{
+	(void)c;
+	has_ended = true;
+	outcome = TM__OUTCOME__UNKNOWN_FATE;
+}
+
+/* Like a session, it reuses its call without clearing the router's fields. */
 static void send_op(uint64_t command_ms)
 {
 	static char account[] = "joe";
-	static struct op_call c;
+	static struct op_call c = { .done = on_result, .is_late = on_late };
 
-	c = (struct op_call){ .op = TM__OP__INIT, .done = on_result, .command_ms = command_ms };
+	tm__op__init(&c.op);
 	c.op.account = account;
+	c.command_ms = command_ms;
 	has_ended = false;
 	router_op(router, &c);
+}
+
+static void on_carried(void *data, const Tm__OpResult *r)
+{
+	(void)data;
+	on_result(NULL, r);
 }
 
 /* Checks that the request ends between `after_ms` and `slack_ms` later. */
@@ -327,6 +371,44 @@ START_TEST(its_ops_do_so_even_if_reads_are_answered)
 }
 END_TEST
 
+START_TEST(a_copy_to_another_account_does_so_too)
+{
+	struct uidset uids = { 0 };
+	const struct carry_order order = { .from_account = "joe",
+					   .uids = &uids,
+					   .to_account = "ann",
+					   .to_mailbox = "INBOX",
+					   .command_ms = now_ms };
+
+	uidset_add(&uids, 1);
+	lose_follower();
+	pass(20000);
+	has_ended = false;
+	(void)carry_begin(router, &order, on_carried, NULL);
+	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS - 20000, SECOND_MS);
+	uidset_free(&uids);
+}
+END_TEST
+
+/* O4 */
+START_TEST(a_local_op_becomes_late_after_a_refused_one)
+{
+	uint64_t command_ms = now_ms;
+
+	send_op(command_ms);
+	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS, SECOND_MS);
+	send_op(command_ms);
+	expect_end(TM__OUTCOME__UNAVAILABLE, 0, 0);
+	leader.is_local = true;
+	send_op(now_ms);
+	expect_end(TM__OUTCOME__UNKNOWN_FATE, DEADLINE_MS + 10 * SECOND_MS, SECOND_MS);
+	commit_local_op();
+	send_op(command_ms); /* The partition commits again, so an old command is served too. */
+	commit_local_op();
+	expect_end(TM__OUTCOME__DONE, 0, 0);
+}
+END_TEST
+
 START_TEST(an_op_gets_the_rest_of_the_deadline_when_reads_resume)
 {
 	uint64_t command_ms = now_ms;
@@ -400,6 +482,8 @@ int main(void)
 	tcase_add_test(t, a_slow_client_extends_it_even_in_an_outage);
 	tcase_add_test(t, the_requests_of_a_command_share_its_deadline);
 	tcase_add_test(t, its_ops_do_so_even_if_reads_are_answered);
+	tcase_add_test(t, a_copy_to_another_account_does_so_too);
+	tcase_add_test(t, a_local_op_becomes_late_after_a_refused_one);
 	tcase_add_test(t, an_op_gets_the_rest_of_the_deadline_when_reads_resume);
 	tcase_add_test(t, lookups_fail_immediately_after_30_s_without_any_request);
 	tcase_add_loop_test(t, lookups_and_old_commands_wait_for_a_later_failover, 0, 2);

@@ -187,6 +187,7 @@ static void carry(struct session *s, struct command *c)
 					.to_asker = session_asker(s, st->place.account),
 					.to_mailbox = st->place.name,
 					.who = dialog_caller(&s->dialog),
+					.command_ms = s->dialog.client.command_ms,
 					.move = st->move,
 					.some = c->imap->uid,
 				},

@@ -401,6 +401,7 @@ void new_mail_copy(struct jmap_call *c, struct new_mails *all, struct new_mail *
 					   .uids = &uid,
 					   .to_account = c->account,
 					   .to_mailbox = "",
+					   .command_ms = c->dialog->client.command_ms,
 					   .ahead_only = true };
 
 	memcpy(m->guid.b, original->guid.data, sizeof(m->guid.b));
