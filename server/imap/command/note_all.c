@@ -4,14 +4,16 @@
 
 #include <glib.h>
 
-/* One partition that is told. */
+/* One partition that is told. Each has its own client id, because a loop of the leader drops the
+ * retry of an op once it has seen a later one of the same client, even for another partition. */
 struct noting {
 	struct op_call call; /* first */
+	struct front_client client;
+	struct note_all *all;
 	char *account;
 };
 
 struct note_all {
-	struct front_client client; /* first */
 	char *identifier, *owner;
 	Tm__NoteShare what;
 	struct noting at[NOTES_AT_ONCE];
@@ -26,7 +28,8 @@ struct note_all {
 
 static void note_free(struct note_all *n)
 {
-	front_client_done(&n->client);
+	for (unsigned i = 0; i < NOTES_AT_ONCE; i++)
+		front_client_done(&n->at[i].client);
 	g_free(n->identifier);
 	g_free(n->owner);
 	g_free(n);
@@ -35,7 +38,7 @@ static void note_free(struct note_all *n)
 /* False: all have been told, or it makes no sense any more. */
 static bool tell_next(struct note_all *n, struct noting *one)
 {
-	const struct router *r = front_router(n->client.front);
+	const struct router *r = front_router(one->client.front);
 
 	one->account = n->outcome != TM__OUTCOME__DONE
 			       ? NULL
@@ -49,7 +52,7 @@ static bool tell_next(struct note_all *n, struct noting *one)
 	one->call.op.what_case = TM__OP__WHAT_NOTE_SHARE;
 	one->call.op.note_share = &n->what;
 	n->outstanding++;
-	front_op(&n->client, &one->call);
+	front_op(&one->client, &one->call);
 	return true;
 }
 
@@ -63,9 +66,10 @@ static void report_notes(struct note_all *n)
 
 static void on_told(struct front_client *k, struct op_call *c, const Tm__OpResult *r)
 {
-	struct note_all *n = (struct note_all *)k;
 	struct noting *one = (struct noting *)c;
+	struct note_all *n = one->all;
 
+	(void)k;
 	if (r->outcome != TM__OUTCOME__DONE)
 		n->outcome = r->outcome == TM__OUTCOME__UNKNOWN_FATE ? TM__OUTCOME__UNAVAILABLE
 								     : r->outcome;
@@ -82,9 +86,9 @@ static void on_told(struct front_client *k, struct op_call *c, const Tm__OpResul
 /* The owner drops it, and it lingers until the router is done with all ops. */
 static void on_note_late(struct front_client *k, struct op_call *c)
 {
-	struct note_all *n = (struct note_all *)k;
+	struct note_all *n = ((struct noting *)c)->all;
 
-	(void)c;
+	(void)k;
 	n->outcome = TM__OUTCOME__UNAVAILABLE;
 	if (!n->dropped)
 		report_notes(n);
@@ -105,9 +109,12 @@ struct note_all *note_all_begin(struct session *s, const char *identifier,
 	n->outcome = TM__OUTCOME__DONE;
 	n->done = done;
 	n->data = data;
-	front_client_init(&n->client, s->dialog.client.front, &ops, client_id_draw());
-	for (unsigned i = 0; i < NOTES_AT_ONCE && tell_next(n, &n->at[i]); i++)
-		;
+	for (struct noting *one = n->at; one < n->at + NOTES_AT_ONCE; one++) {
+		one->all = n;
+		front_client_init(&one->client, s->dialog.client.front, &ops, client_id_draw());
+		if (!tell_next(n, one))
+			break;
+	}
 	return n;
 }
 
