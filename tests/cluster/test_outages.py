@@ -127,6 +127,8 @@ def test_etcd_and_nodes_fail(make_table, how, nodes, leaders):
     table.wait_silent(nodes)
     table.check(UNAVAILABLE)
     table.check(dict.fromkeys(KINDS, (REFUSED, 0)), during)
+    if how == "down":
+        table.cluster.ops("start", "--etcd", 1)  # A node does not start without it.
     table.cluster.heal()
     table.check(served_within(0), after)
 
