@@ -398,8 +398,10 @@ static uint64_t look_at_progress(struct link *l, struct link_peer *p)
 	if (p->proof == NULL)
 		return UINT64_MAX;
 	if (!link_progress_is_fine(&p->progress, p->proof)) {
-		log_warn("messages to a peer do not arrive; reconnecting",
-			 LOG_STR("lane", l->lane->name), LOG_U64("peer", p->node.v));
+		/* After a restart, one new connection is normal and suffices. */
+		log_at(p->progress.vain > 0 ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
+		       "messages to a peer do not arrive; reconnecting",
+		       LOG_STR("lane", l->lane->name), LOG_U64("peer", p->node.v), LOG_END);
 		link_progress_anew(&p->progress, true);
 		redial(l, p);
 	}

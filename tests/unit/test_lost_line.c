@@ -9,6 +9,8 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <string.h>
+#include <sys/mman.h>
 
 /* ---- the relay ---- */
 
@@ -177,6 +179,10 @@ START_TEST(lane_is_dialled_anew)
 	peer_await_way(&a.node, &b.node);
 	let_time_pass(LINK_PROOF_MILLISECONDS + 500, "the link is older than the limit");
 	uint64_t before = redials(&a);
+	int log_fd = memfd_create("log", MFD_CLOEXEC);
+	char log[8192] = "";
+
+	log_set_fd(log_fd);
 	atomic_store(&r.lost, true);
 	await(!atomic_load(&r.lost));
 	uint64_t began = clock_boot_ms();
@@ -188,6 +194,8 @@ START_TEST(lane_is_dialled_anew)
 		;
 	let_time_pass(LINK_PROOF_MILLISECONDS + 500, "an idle link must outlast the limit");
 	ck_assert_uint_eq(redials(&a), before + 1);
+	ck_assert_int_gt(pread(log_fd, log, sizeof(log) - 1, 0), 0);
+	ck_assert_ptr_nonnull(strstr(log, "level=info msg=\"messages to a peer do not arrive"));
 	end_stop(&a);
 	end_stop(&b);
 	relay_end(&r);
