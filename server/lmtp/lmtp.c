@@ -367,7 +367,7 @@ static void end(struct dialog *d)
 
 	lmtp_reset(s);
 	buf_free(&s->name);
-	if (mistake_active("lmtp-leaks-descriptor"))
+	for (unsigned i = 0; i < 10 && mistake_active("lmtp-leaks-descriptors"); i++)
 		(void)fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
 }
 

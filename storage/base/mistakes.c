@@ -105,7 +105,8 @@ const char *const mistake_names[] = {
 
 	/* The server's (tests/soak/mistakes.py). */
 	"pop3-deletion-forgotten", /* QUIT succeeds without the expunge */
-	"lmtp-leaks-descriptor",   /* in each session */
+	"expunge-keeps-usage",     /* the message still counts toward the quota */
+	"lmtp-leaks-descriptors",  /* in each session */
 
 	/* Those that the simulated driver, disk and etcd make. */
 	"no-dedup",                       /* an op that is repeated is evaluated again */

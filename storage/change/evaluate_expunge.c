@@ -1,4 +1,5 @@
 /* evaluate_expunge.c: Expunge: of EXPUNGE, UID EXPUNGE and CLOSE. */
+#include "storage/base/mistakes.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
@@ -90,7 +91,7 @@ Tm__Cause *eval_take_out(struct evaluation *e, struct account *a, struct mailbox
 		c.exists--;
 		c.bytes -= p->size;
 		usage.bytes -= counts ? p->size : 0;
-		usage.messages -= counts;
+		usage.messages -= counts && !mistake_active("expunge-keeps-usage");
 		if ((system & FLAG_SEEN) == 0)
 			c.unseen--;
 		if ((system & FLAG_DELETED) != 0) {

@@ -43,7 +43,7 @@ class Operator(threading.Thread):
         while True:
             for name in self.rng.sample(ACTIONS, len(ACTIONS)):
                 while not self.perform(name):
-                    if self.tally.failed:
+                    if self.tally.must_stop():
                         return
 
     def perform(self, name):
@@ -52,7 +52,7 @@ class Operator(threading.Thread):
         time.sleep(self.rng.uniform(0, 3 if is_new else 2 * PAUSE_SECONDS))
         user = self.rng.choice(self.model.users)
         with self.lock, user.lock, self.tally.checking("action " + name):
-            if not self.is_working.is_set() or self.tally.failed or \
+            if not self.is_working.is_set() or self.tally.must_stop() or \
                     not self.model.is_certain(user) and name == "delete-and-restore":
                 return False
             self.tally.say("    operator: %s %r" % (name, user))
@@ -208,10 +208,10 @@ class Operator(threading.Thread):
         number, markers, begun = self.erasure
         progress = self.site.nodes()[0].admin.checked("GET", "/erasures/%d" % number)
         seconds = time.monotonic() - begun
-        if not progress["done"]:
-            require(seconds < ERASURE_LIMIT, "not done after %d s: %s", seconds, progress)
+        if not progress["done"] and seconds < ERASURE_LIMIT:
             return False
         self.erasure = None
+        require(progress["done"], "not done after %d s: %s", seconds, progress)
         if found := self.find_markers(markers):
             raise Wrong("an erased account is still in %s" % found)
         self.tally.say("    the erasure was done within %d s" % seconds)

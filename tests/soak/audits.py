@@ -22,7 +22,7 @@ AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "s
 # These count the evidence that a background job has done something.
 JOBS = {"job index": "tidemark_search_index_messages", "job scrub": "tidemark_scrub_read_bytes",
         "job packing": "tidemark_cold_bytes"}
-KINDS = ["audit " + name for name in AUDITS] + list(JOBS)
+KINDS = ["audit " + name for name in AUDITS] + list(JOBS) + ["job push"]
 LIMIT = 180  # seconds for anything that the site does by itself
 EXPIRED = "expired"  # the subject of a message that retention must delete
 
@@ -71,7 +71,7 @@ class Audits:
                 getattr(self, name)()
                 self.tally.count("audit " + name)
             seconds[name] = time.monotonic() - begun
-            if self.tally.failed:
+            if self.tally.must_stop():
                 return
         self.tally.say("%d messages agree; audits: %s" % (len(self.model.messages), ", ".join(
             "%s %.0f s" % pair for pair in seconds.items() if pair[1] >= 1)))

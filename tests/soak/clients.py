@@ -48,7 +48,7 @@ class Client(threading.Thread):
         self.connected = 0.0
 
     def run(self):
-        while not self.tally.failed:
+        while not self.tally.must_stop():
             time.sleep(self.rng.uniform(0, 2 * PAUSE_SECONDS))
             with self.user.lock:
                 if self.is_working.is_set():

@@ -15,6 +15,11 @@ STORE = FAMILIES["store"]
 # The beginning of a message, and the faults that justify it.
 JUSTIFIED = {
     "peer unreachable: no heartbeats": NODE_ABSENT + ["add-node"],  # joined, but not started
+    "messages to a peer do not arrive": FAMILIES["network"],
+    "snapshot transfer incomplete": NODE_ABSENT,
+    "replica is outdated, and must rejoin": NODE_ABSENT,
+    "waiting for another in-sync replica": KILLS,
+    "a push service did not accept a message": FAMILIES["pause"],
     "etcd is unreachable": ETCD_ABSENT,
     "an etcd member does not answer": ETCD_ABSENT,
     "the object store does not answer": STORE,

@@ -7,8 +7,8 @@ from lib.server import with_hooks
 # The mistake (storage/base/mistakes.c), and the beginning of the failure that it must cause.
 MISTAKES = {
     "pop3-deletion-forgotten": "audit imap: soak",
-    "rights-not-stored": "audit backup: Team of",
-    "lmtp-leaks-descriptor": "resource descriptors: that of the node",
+    "expunge-keeps-usage": "audit quota: user",
+    "lmtp-leaks-descriptors": "resource descriptors: that of the node",
 }
 
 
@@ -18,7 +18,7 @@ def run(seed):
         sys.exit("--mistakes needs a build with TIDEMARK_HOOKS")
     missed = 0
     for mistake, failure in MISTAKES.items():
-        done = subprocess.run([sys.executable, sys.argv[0], "--seed", str(seed), "--seconds", "60",
+        done = subprocess.run([sys.executable, sys.argv[0], "--seed", str(seed), "--seconds", "40",
                                "--only", "pause", "--mistake", mistake],
                               stdout=subprocess.PIPE, text=True)
         found = [line for line in done.stdout.splitlines() if " failed: " + failure in line]

@@ -32,11 +32,20 @@ def disk_usage(folder):
     return total // MIB
 
 
+def count_descriptors(pid):
+    """Omits RocksDB's tables unless they are deleted, because compactions decide their number."""
+    count = 0
+    for name in os.listdir("/proc/%d/fd" % pid):
+        with contextlib.suppress(FileNotFoundError):
+            count += not os.readlink("/proc/%d/fd/%s" % (pid, name)).endswith((".sst", ".blob"))
+    return count
+
+
 def measure(pid, data):
     with open("/proc/%d/status" % pid) as f:
         status = dict(re.findall(r"(\w+):\s+(\d+)", f.read()))
     return {"memory": int(status["RssAnon"]) // 1024, "threads": int(status["Threads"]),
-            "descriptors": len(os.listdir("/proc/%d/fd" % pid)), "disk": disk_usage(data)}
+            "descriptors": count_descriptors(pid), "disk": disk_usage(data)}
 
 
 def thread_names(pid):

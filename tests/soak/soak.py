@@ -25,7 +25,7 @@ COMPLETE_SECONDS = 120  # A shorter run need not do every kind of work.
 # A shorter run has only short faults, and one of each family. It may end before its erasure does.
 LONG_SECONDS = 1200
 ROUND_SECONDS = (20, 60)  # a third of the run, within these limits
-OVERTIME_SECONDS = 600  # for the work that is still missing when the time is up
+OVERTIME_SECONDS = 420  # for the work that is still missing when the time is up
 CHECKER_PAUSE = 0.4  # seconds between two requests of each of its clients
 
 
@@ -71,7 +71,7 @@ class Soak:
         least, most = ROUND_SECONDS
         seconds, is_last = min(max(self.options.seconds / 3, least), most), False
         for number in itertools.count(1):
-            if is_last or self.tally.failed:
+            if is_last or self.tally.must_stop():
                 break
             is_last = number > 1 and time.monotonic() + 2 * seconds > self.end
             self.tally.say("round %d, at %s" % (number, time.strftime("%T", time.gmtime())))
@@ -86,8 +86,8 @@ class Soak:
         self.is_working.set()
         races.wait_for_clients()
         end = races.end - 3
-        while not self.tally.failed and (time.monotonic() < end or
-                                         is_last and self.has_work_left()):
+        while not self.tally.must_stop() and (time.monotonic() < end or
+                                              is_last and self.has_work_left()):
             if time.monotonic() < end or self.tally.missing(self.due_faults):
                 self.inflict(next(self.next_faults))
             time.sleep(self.rng.uniform(0.3, 1.5))
@@ -114,7 +114,7 @@ class Soak:
             for client in self.clients:
                 with client.user.lock:
                     client.disconnect()
-        if not self.tally.failed:
+        if not self.tally.must_stop():
             self.audits.run()
         with self.tally.checking("action erase"):
             self.operator.is_erased()
@@ -128,10 +128,10 @@ class Soak:
 
     def finish(self):
         with self.tally.checking("action erase"):
-            while self.is_long and not self.tally.failed and not self.operator.is_erased():
+            while self.is_long and not self.tally.must_stop() and not self.operator.is_erased():
                 time.sleep(1)
         self.resources.check()
-        if self.tally.failed:
+        if self.tally.must_stop():
             return
         self.check_logs()
         with self.tally.checking("check replicas"):

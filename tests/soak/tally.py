@@ -47,6 +47,11 @@ class Tally:
         except Exception:
             self.fail(kind, traceback.format_exc()[-5000:])
 
+    def must_stop(self):
+        """Returns False as long as the failures leave the model and the site usable."""
+        with self.lock:
+            return bool(self.failed.keys() - {"check logs", "action erase"})
+
     def missing(self, kinds):
         return [kind for kind in kinds if not self.done[kind]]
 
