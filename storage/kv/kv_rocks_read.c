@@ -5,6 +5,8 @@
 #include "storage/kv/kv_rocks_private.h"
 #include "storage/kv/rocks_scan.h"
 
+#include <string.h>
+
 enum { MULTI_GET_KEYS = 64 };
 
 struct kv_snapshot {
@@ -234,8 +236,10 @@ bool kv_rocks_figure(struct kv *kv, const char *name, uint64_t *ret)
 	struct rocks *r = kv_rocks_enter(k);
 	uint64_t sum = 0;
 	bool known = true;
+	/* All families share one cache, and each reports all of it. */
+	int families = strstr(name, "block-cache") != NULL ? 1 : ROCKS_FAMILIES;
 
-	for (int i = 0; known && i < ROCKS_FAMILIES; i++) {
+	for (int i = 0; known && i < families; i++) {
 		uint64_t one = 0;
 
 		known = rocksdb_property_int_cf(r->db, r->handles[i], name, &one) == 0;

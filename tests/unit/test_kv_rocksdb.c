@@ -352,6 +352,17 @@ START_TEST(near_rows_are_found_as_others)
 }
 END_TEST
 
+START_TEST(the_shared_cache_counts_once)
+{
+	struct fixture_dir d = dir_make();
+	struct kv *kv = kv_make(&d, false);
+
+	ck_assert_uint_eq(figure(kv, "rocksdb.block-cache-capacity"), 1 << 20);
+	kv_close(&kv);
+	dir_remove(&d);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("kv_rocksdb");
@@ -365,6 +376,10 @@ int main(void)
 	tcase_add_test(t, a_deleted_range_leaves_the_disk);
 	tcase_add_test(t, what_is_not_in_memory_is_not_made_up);
 	tcase_add_test(t, near_rows_are_found_as_others);
+	suite_add_tcase(s, t);
+	t = tcase_create("figures");
+	tcase_set_timeout(t, 60);
+	tcase_add_test(t, the_shared_cache_counts_once);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
