@@ -24,9 +24,10 @@ JUSTIFIED = {
     "an etcd member does not answer": ETCD_ABSENT,
     "the object store does not answer": STORE,
     "cannot read a cold body": STORE,
-    "cannot write a cold heartbeat": STORE,
-    "cold round failed": STORE,
-    "packing is paused": STORE + NODE_ABSENT,
+    "cannot write a cold heartbeat": STORE + NODE_ABSENT,  # Its partition is unavailable.
+    "cold round failed": STORE + NODE_ABSENT,
+    "check the lifecycle rules of the object store": STORE,  # They cannot be read.
+    "packing is paused": STORE + NODE_ABSENT + ["add-node", "remove-node"],
     "cannot follow the main site": NODE_ABSENT + ["cut-standby", "pause-standby"],
 }
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.

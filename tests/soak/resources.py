@@ -3,6 +3,9 @@
 A leak shows only in a process that keeps running, so the series are those of the veteran node and
 the standby since their last start. The first third of a series is the warm-up. The median of the
 last third must not exceed that of the middle third by more than the tolerance.
+
+Resident memory rises for a long time without a leak, as the allocator touches the pages that it has
+reserved. Threads rise with the most reads that have waited concurrently (storage/base/workpool.h).
 """
 import collections
 import contextlib
@@ -17,7 +20,7 @@ from tally import require
 MIB = 1 << 20
 # The tolerance of a series with at least STEADY samples: a share of its value, plus a constant.
 # A shorter one is still warming up, and gets the second constant.
-TOLERANCES = {"memory": (0.05, 8, 150), "threads": (0.05, 3, 30), "descriptors": (0.05, 8, 30),
+TOLERANCES = {"memory": (0.1, 8, 150), "threads": (0.05, 3, 30), "descriptors": (0.05, 8, 30),
               "disk": (0.2, 40, 300)}
 STEADY = 12
 KINDS = ["resource " + name for name in TOLERANCES]
