@@ -24,6 +24,7 @@ from lib.variants import slow
 from lib.waiting import let_time_pass, wait_until
 from tidemark.backup import words
 from tidemark.backup.anew import passwords_in
+from tidemark.backup.audit import Audit, save_audit
 from tidemark.backup.back import Known, known
 from tidemark.backup.everything import Merging, Part
 from tidemark.backup.identity import Identity
@@ -1291,10 +1292,18 @@ def test_a_directory_in_use_is_no_copy():
         server.remove()
 
 
-@pytest.mark.parametrize("missing, problems", [(0, 0), (1, 1)])
-def test_a_backup_with_all_partitions_needs_no_other_node(missing, problems):
-    """For example, the cluster's fourth node has been drained."""
-    nodes = b"copies 3\n" + b"".join(b'%d {"state":"member"}\n' % n for n in (1, 2, 3, 4))
-    part = Part(SimpleNamespace(read=lambda content: [content]),
-                SimpleNamespace(node=1, missing=missing, files={"nodes": nodes}))
-    assert len(Merging("", 0, "", None).problems([part])) == problems
+@pytest.mark.parametrize("missing, outdated, problem", [
+    ([0], [], ""), ([1], [], "only on these nodes"), ([1, 0], [], "only on these nodes"),
+    ([0], [3], "lacked acknowledged changes in 1 of 8")])
+def test_only_a_current_backup_of_all_partitions_needs_no_other_node(missing, outdated, problem,
+                                                                     tmp_path):
+    """`missing` has the number of partitions that each node's backup lacks, the newest first."""
+    nodes = b"copies 3\n" + b"".join(b'%d {"state":"member"}\n' % n for n in range(1, 6))
+    share = SimpleNamespace(read=lambda content: [content], audits=tmp_path,
+                            audit_path=lambda at: str(tmp_path / "audit"))
+    save_audit(share, 0, Audit("", [], [{"partition": p, "outdated": True} for p in outdated], True))
+    parts = [Part(share, SimpleNamespace(node=node, missing=count, time=0, partitions=8,
+                                         files={"nodes": nodes}))
+             for node, count in enumerate(missing, 1)]
+    found = Merging("", 0, "", None).problems(parts)
+    assert len(found) == bool(problem) and problem in "".join(found)

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 
 from tidemark.admin import Json
 from tidemark.backup import checksums, cold_stores
-from tidemark.backup.audit import lack_text, missing_lines
+from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
 from tidemark.backup.unpack import (UNCHANGED, Wanted, configured, die_with_parent, offline, unpack,
@@ -219,8 +219,12 @@ class Merging:
                          "or are missing, because the newest backup is damaged"
                          % (len(behind), parts[0].run.partitions, ", ".join(map(str, behind[:10]))))
         good = [part for part in parts if part not in self.damaged]
-        if all(part.run.missing > 0 for part in good) and (lost := unseen(good)):
+        if parts[0].run.missing > 0 and (lost := unseen(good)):
             found.append("accounts that were stored only on these nodes are missing: " + lost)
+        if len(parts) == 1 and (outdated := outdated_partitions(parts[0].share, parts[0].run.time)):
+            found.append("the node lacked acknowledged changes in %d of %d partitions when it was "
+                         "backed up; restore another node's backup, if you have one"
+                         % (len(outdated), parts[0].run.partitions))
         return found
 
 
