@@ -32,7 +32,8 @@ struct probe {
 struct outage {
 	_Atomic uint64_t since_ms; /* 0: not suspected. Only the owner's is used, like its probe. */
 	struct probe *probe;       /* NULL: none is outstanding */
-	uint64_t op_timeout_ms;    /* when an op of this loop last reached its deadline, or 0 */
+	_Atomic uint64_t ended_ms, length_ms; /* of the longest recent one; also the owner's */
+	uint64_t op_timeout_ms; /* when an op of this loop last reached its deadline, or 0 */
 };
 
 static struct outage *shared_outage(const struct router *r, partition_id p)
@@ -58,32 +59,27 @@ void router_suspect(struct router *r, partition_id p, uint64_t now_ms)
 						     now_ms - ROUTER_REPEAT_MILLISECONDS);
 }
 
-/* Returns when the longest of the node's recent outages ended, or 0. Two loops may race to record
- * theirs, and either will do. */
-static uint64_t recent_outage_ended_ms(const struct router *r, uint64_t *ret_length_ms)
+/* Returns the length of the partition's longest recent outage, or 0. */
+static uint64_t recent_outage_ms(const struct router *r, const struct outage *o)
 {
-	const struct router *holder = r->node->routers[0];
-	uint64_t ended_ms = atomic_load(&holder->recent_outage.ended_ms);
-	bool is_recent = loop_now_ms(r->loop) < ended_ms + RECENT_MILLISECONDS;
-
-	*ret_length_ms = is_recent ? atomic_load(&holder->recent_outage.length_ms) : 0;
-	return is_recent ? ended_ms : 0;
+	return loop_now_ms(r->loop) < o->ended_ms + RECENT_MILLISECONDS ? o->length_ms : 0;
 }
 
+/* Two loops may race to record the end, and either will do. */
 void router_note_answer(struct router *r, partition_id p)
 {
-	uint64_t since_ms = suspected_since_ms(r, p), longest_ms;
+	uint64_t since_ms = suspected_since_ms(r, p);
 
 	if (since_ms == 0)
 		return;
+	struct outage *o = shared_outage(r, p);
 	uint64_t now_ms = loop_now_ms(r->loop);
 
-	(void)recent_outage_ended_ms(r, &longest_ms);
-	if (now_ms > since_ms + longest_ms) {
-		atomic_store(&r->node->routers[0]->recent_outage.length_ms, now_ms - since_ms);
-		atomic_store(&r->node->routers[0]->recent_outage.ended_ms, now_ms);
+	if (now_ms > since_ms + recent_outage_ms(r, o)) {
+		o->length_ms = now_ms - since_ms;
+		o->ended_ms = now_ms;
 	}
-	atomic_store(&shared_outage(r, p)->since_ms, 0);
+	o->since_ms = 0;
 }
 
 void router_note_op_done(struct router *r, partition_id p)
@@ -129,11 +125,12 @@ static bool follows_op_timeout(const struct router *r, partition_id p, uint64_t 
 	       loop_now_ms(r->loop) < timeout_ms + NEXT_OP_MILLISECONDS;
 }
 
-/* Returns how long an op may wait. The time that its command may just have spent in an outage is
- * deducted, because often only reads resume. */
-static uint64_t op_wait_ms(const struct router *r, uint64_t command_ms)
+/* Returns how long an op may wait. The time that its command may just have spent in an outage of
+ * the partition is deducted, because often only reads resume. */
+static uint64_t op_wait_ms(const struct router *r, partition_id p, uint64_t command_ms)
 {
-	uint64_t length_ms, ended_ms = recent_outage_ended_ms(r, &length_ms);
+	const struct outage *o = shared_outage(r, p);
+	uint64_t length_ms = recent_outage_ms(r, o), ended_ms = o->ended_ms;
 	uint64_t spent_ms = ended_ms > command_ms ? MIN(length_ms, ended_ms - command_ms) : 0;
 
 	return ROUTER_WAIT_MILLISECONDS -
@@ -147,7 +144,7 @@ uint64_t router_op_deadline_ms(const struct router *r, partition_id p, uint64_t 
 
 	if (give_up_ms < now_ms + OP_MIN_MILLISECONDS || follows_op_timeout(r, p, command_ms))
 		return 0;
-	return MIN(give_up_ms, now_ms + op_wait_ms(r, command_ms));
+	return MIN(give_up_ms, now_ms + op_wait_ms(r, p, command_ms));
 }
 
 /* ---- probes ---- */

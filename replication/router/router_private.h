@@ -43,9 +43,6 @@ struct router {
 	struct map *map;
 	struct outage *outages; /* by partition; see router_outage.c */
 	uint64_t scan_outages_ms;
-	struct {
-		_Atomic uint64_t ended_ms, length_ms;
-	} recent_outage;        /* All loops use that of the first. */
 	unsigned asked_instead; /* router_whom(): counts */
 	unsigned upload_window; /* router_upload_window() */
 	uint64_t last_request;  /* begins at random: no other incarnation uses the same */

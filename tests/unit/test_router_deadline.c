@@ -414,7 +414,7 @@ START_TEST(an_op_gets_the_rest_of_the_deadline_when_reads_resume)
 	uint64_t command_ms = now_ms;
 
 	lose_follower();
-	(void)send_read(0, command_ms);
+	(void)send_read(router_partition(router, "joe").v, command_ms);
 	pass(20000);
 	follower_died_ms = 0;
 	leader.has_lease = true;
@@ -422,6 +422,21 @@ START_TEST(an_op_gets_the_rest_of_the_deadline_when_reads_resume)
 	pass(3000);
 	send_op(command_ms);
 	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS - 20000 - STEP_MS, SECOND_MS);
+}
+END_TEST
+
+/* P5. All heartbeats arrive, so only the other partition is suspected. */
+START_TEST(an_outage_does_not_shorten_the_ops_of_another_partition)
+{
+	uint64_t command_ms = now_ms;
+
+	leader.has_lease = false;
+	(void)send_read((router_partition(router, "joe").v + 1U) % PARTITIONS, command_ms);
+	pass(20000);
+	leader.has_lease = true;
+	expect_end(TM__OUTCOME__DONE, 0, 0);
+	send_op(command_ms);
+	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS, SECOND_MS);
 }
 END_TEST
 
@@ -485,6 +500,7 @@ int main(void)
 	tcase_add_test(t, a_copy_to_another_account_does_so_too);
 	tcase_add_test(t, a_local_op_becomes_late_after_a_refused_one);
 	tcase_add_test(t, an_op_gets_the_rest_of_the_deadline_when_reads_resume);
+	tcase_add_test(t, an_outage_does_not_shorten_the_ops_of_another_partition);
 	tcase_add_test(t, lookups_fail_immediately_after_30_s_without_any_request);
 	tcase_add_loop_test(t, lookups_and_old_commands_wait_for_a_later_failover, 0, 2);
 	tcase_add_test(t, a_healthy_partition_gets_no_probes);
