@@ -490,13 +490,12 @@ void janitor_age_uploads(const struct janitor *j, struct upload_table *t)
 	int64_t now = clock_real_seconds();
 	int64_t age =
 		(lacks_room(j) ? BODY_COLLECT_SHORT_SECONDS : janitor_body_seconds(j->options)) / 2;
-
-	if (janitor_erasure_awaits_upload(&j->erasure) && age > UPLOAD_QUIET_SECONDS)
-		age = UPLOAD_QUIET_SECONDS;
 	/* The table has every recent message, and is scanned whenever the limit advances. */
 	int64_t step = age / 16 + 1;
 
 	upload_table_age(t, (now - age) / step * step);
+	if (janitor_erasure_awaits_upload(&j->erasure))
+		upload_table_age_unknown(t, now - UPLOAD_QUIET_SECONDS);
 	if (much_waits(j))
 		upload_table_age_counted(t, now - WASTE_QUIET_SECONDS, now - UPLOAD_QUIET_SECONDS);
 }

@@ -100,7 +100,7 @@ enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
 
 	if (store_was_deleted(e->snapshot, e->partition->id, (account_id){ row->uploader },
 			      &is_deleted) != OK)
-		return BODY_UPLOAD;
+		return BODY_UNDECIDED;
 	return is_deleted ? BODY_ABANDONED : BODY_IGNORED;
 }
 
@@ -222,7 +222,7 @@ static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, en
 	const struct partition *p = e->partition;
 	enum upload_use use = upload_table_use(p->accounts.uploads, g);
 
-	if (gone_rows_has_body(p->owner->node->db->gone, g))
+	if (kind == BODY_UNDECIDED || gone_rows_has_body(p->owner->node->db->gone, g))
 		return BODY_AWAIT_READER;
 	if (kind == BODY_ABANDONED || use == UPLOAD_FINISHED ||
 	    (use == UPLOAD_NOT_OPEN && kind == BODY_MESSAGE))

@@ -73,6 +73,7 @@ enum body_kind {
 	BODY_MESSAGE, /* it has a MIME structure */
 	BODY_UPLOAD,
 	BODY_ABANDONED, /* a JMAP upload of a deleted account */
+	BODY_UNDECIDED, /* a JMAP upload whose account could not be read */
 };
 /* `usual` is BODY_EXPIRED or BODY_IGNORED, as the janitor would decide by itself. */
 enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,

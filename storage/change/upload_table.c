@@ -192,6 +192,18 @@ void upload_table_age(struct upload_table *t, int64_t when)
 	g_hash_table_foreach_remove(t->uploaders, is_quiet, &when);
 }
 
+static gboolean is_old_and_unknown(gpointer key, gpointer value, gpointer data)
+{
+	const struct open_upload *u = value;
+
+	return u->account == 0 && !u->is_finished && is_old(key, value, data);
+}
+
+void upload_table_age_unknown(struct upload_table *t, int64_t when)
+{
+	g_hash_table_foreach_remove(t->by_guid, is_old_and_unknown, &when);
+}
+
 void upload_table_count(struct upload_table *t, ProtobufCBinaryData g, account_id a, uint64_t bytes,
 			int64_t now)
 {

@@ -39,6 +39,8 @@ enum upload_use upload_table_use(const struct upload_table *t, guid g);
 void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g);
 /* Forget uploads that were not touched since `when` (unix seconds); the collector takes them. */
 void upload_table_age(struct upload_table *t, int64_t when);
+/* Likewise, but only those of UPLOAD_OF_UNKNOWN. */
+void upload_table_age_unknown(struct upload_table *t, int64_t when);
 
 /* So many bytes of an upload count for the account (waste.h). Only the leader knows. */
 void upload_table_count(struct upload_table *t, ProtobufCBinaryData g, account_id a, uint64_t bytes,

@@ -90,6 +90,32 @@ START_TEST(an_upload_is_deleted_only_if_it_has_stalled_and_is_closed)
 }
 END_TEST
 
+START_TEST(only_uploads_of_unknown_accounts_expire_early)
+{
+	struct upload_table *t = partition.accounts.uploads;
+	guid g[] = { { { 1 } }, { { 2 } } };
+
+	for (size_t i = 0; i < 2; i++)
+		upload_table_stored(t, &(Tm__ChunkStored){ .guid = { sizeof(guid), g[i].b } });
+	upload_table_count(t, (ProtobufCBinaryData){ sizeof(guid), g[1].b }, (account_id){ 7 }, 1,
+			   0);
+	upload_table_age_unknown(t, clock_real_seconds() + 1);
+	ck_assert_int_eq(upload_table_use(t, g[0]), UPLOAD_NOT_OPEN);
+	ck_assert_int_eq(upload_table_use(t, g[1]), UPLOAD_OF_ACCOUNT);
+}
+END_TEST
+
+START_TEST(a_read_error_neither_deletes_an_upload_nor_ends_the_collection)
+{
+	uint64_t ticket = 0;
+
+	ck_assert(!janitor_erasure_request(&erasure, 0, &ticket));
+	ck_assert(janitor_erasure_start(&erasure));
+	ck_assert(!scan(BODY_UNDECIDED, UPLOAD_QUIET_SECONDS + 1));
+	ck_assert(!janitor_erasure_request(&erasure, 0, &ticket));
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("janitor_erasure");
@@ -101,6 +127,8 @@ int main(void)
 	tcase_add_test(c, a_requester_waits_only_for_rows_as_old_as_its_request);
 	tcase_add_test(c, a_later_request_does_not_restart_the_deletions);
 	tcase_add_test(c, an_upload_is_deleted_only_if_it_has_stalled_and_is_closed);
+	tcase_add_test(c, only_uploads_of_unknown_accounts_expire_early);
+	tcase_add_test(c, a_read_error_neither_deletes_an_upload_nor_ends_the_collection);
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_NORMAL);
 	int failed = srunner_ntests_failed(r);
