@@ -53,7 +53,7 @@ static void run_point(struct snapshot_work *w)
 
 	quiet(i);
 	i->old_seq = generation_least_seq(i->o.ways.db->state_kv, i->old);
-	if (i->old_seq.v == 0 && i->o.has_log)
+	if ((i->old_seq.v == 0 && i->o.has_log) || i->o.index != NULL) /* ER5 */
 		i->old_seq.v = 1;
 	i->result = generation_install(i->o.ways.db->state_kv, i->o.to, i->o.pos);
 }

@@ -105,13 +105,17 @@ static void tell(struct snapshot_receiver *r, bool gap, uint64_t now_ms)
 
 /* ---- steps, on reader threads ---- */
 
-/* A node without a search index discards the piece. ERR_BUSY: try again later. */
+/* A node without a search index discards the piece, as does one that is being erased (ER5).
+ * ERR_BUSY: try again later. */
 static int write_index(struct snapshot_receiver *r, struct span piece)
 {
 	if (r->index_bytes != r->written)
 		return ERR_CORRUPT; /* the index precedes all rows */
-	if (r->index == NULL && r->ways.db->index != NULL)
+	if (r->index == NULL && r->index_bytes == 0 && r->ways.db->index != NULL &&
+	    !deletions_are_awaited(r->ways.db->deletions)) {
+		deletions_add_copy(r->ways.db->deletions);
 		r->index = index_import_new(r->ways.db->index, r->sink.to);
+	}
 	if (r->index != NULL && !index_import_put(r->index, piece))
 		return ERR_BUSY;
 	r->index_bytes += SNAPSHOT_PIECE_BYTES;
@@ -215,9 +219,11 @@ static void run_delete(struct snapshot_work *w)
 	r->result = OK;
 	if (r->sink.to.generation == 0) /* none was drawn */
 		return;
+	log_seq seq = r->index != NULL ? (log_seq){ 1 } : r->pos.seq; /* ER5 */
+
 	index_import_end(&r->index, store_pgen(r->ways.db->store, r->ways.partition).generation);
 	r->result = generation_delete(r->ways.db->state_kv, r->sink.to);
-	deletions_add_copy_at(r->ways.db->deletions, r->ways.partition, r->pos.seq);
+	deletions_add_copy_at(r->ways.db->deletions, r->ways.partition, seq);
 }
 
 /* ---- the loop ---- */

@@ -275,11 +275,13 @@ static bool run_pass(struct eraser *e)
 }
 
 /* Deletions that become known during a collection are often its own result, so another collection
- * spares them a pass of their own. A request does not wait long for that. */
+ * spares them a pass of their own. A request does not wait long for that, unless it would otherwise
+ * get no pass at all: the leader's clock may date its deletion after the request. */
 static bool is_worth_collecting(struct eraser *e)
 {
 	return e->state.pending != 0 &&
-	       (has_used_quarters(e, e->state.pending, 2) || !eraser_has_open_request(e) ||
+	       (e->state.running == 0 || has_used_quarters(e, e->state.pending, 2) ||
+		!eraser_has_open_request(e) ||
 		eraser_collection_seconds(e) < SHORT_COLLECTION_SECONDS);
 }
 
@@ -510,6 +512,7 @@ static const struct erasure_request *find_or_add_request(struct eraser *e, uint6
 struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 {
 	assert(id != 0);
+	deletions_note_poll(e->db->deletions);
 	pthread_mutex_lock(&e->lock);
 	const struct erasure_request *r = find_or_add_request(e, id);
 	struct erasure_answer answer = {

@@ -20,6 +20,9 @@
  *        DELETION_LAG_SECONDS ago, unless their rows are newer than a known collection. After a
  *        request, the collection therefore also includes the partitions that are elsewhere, so that
  *        later moves do not reopen the request.
+ *   ER5  A leader's search index may still contain an account that its rows no longer do, so an
+ *        imported index always reopens a recent request. While an operator waits for an erasure, a
+ *        learner therefore builds its own.
  *
  * Thread: any, unless stated otherwise. The eraser has a thread of its own. */
 #ifndef STORAGE_ERASE_ERASER_H

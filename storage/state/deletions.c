@@ -6,8 +6,11 @@
 #include <assert.h>
 #include <pthread.h>
 
+enum { AWAITED_MILLISECONDS = 10 * 60 * 1000 };
+
 struct deletions {
 	unsigned partitions; /* fixed */
+	_Atomic uint64_t awaited_until_ms;
 
 	pthread_mutex_t lock; /* protects the rest */
 	struct deletion_times times;
@@ -107,6 +110,16 @@ void deletions_add_copy(struct deletions *d)
 	pthread_mutex_lock(&d->lock);
 	merge_times(&d->times, &t);
 	pthread_mutex_unlock(&d->lock);
+}
+
+void deletions_note_poll(struct deletions *d)
+{
+	d->awaited_until_ms = clock_boot_ms() + AWAITED_MILLISECONDS;
+}
+
+bool deletions_are_awaited(const struct deletions *d)
+{
+	return clock_boot_ms() < d->awaited_until_ms;
 }
 
 struct deletion_times deletions_take(struct deletions *d, bool *lost_account)

@@ -63,6 +63,11 @@ void deletions_add_copy_at(struct deletions *d, partition_id p, log_seq seq);
 /* Records that rows of any partition and age were deleted. */
 void deletions_add_copy(struct deletions *d);
 
+/* Records that an operator has asked for the progress of an erasure. */
+void deletions_note_poll(struct deletions *d);
+/* Returns whether that was so recent that the operator may still be waiting. */
+bool deletions_are_awaited(const struct deletions *d);
+
 /* Returns and forgets the recorded times. Sets lost_account[p] for each partition in which an
  * account may have been deleted, and leaves the other elements unchanged. */
 struct deletion_times deletions_take(struct deletions *d, bool *lost_account);

@@ -5,7 +5,8 @@ import threading
 import pytest
 
 from lib.bitflips import assert_consistent, files, flip
-from lib.erasure import Clock, append, bodies, fill_account, find, is_erased, message, run_erase
+from lib.erasure import (Clock, append, bodies, fill_account, find, is_erased, marker, message,
+                         run_erase)
 from lib.server import binary
 from lib.waiting import wait_until
 
@@ -52,6 +53,40 @@ def test_moves_and_restarts_do_not_reopen_an_erasure(make_cluster):
     cluster.wait_healthy()
     wait_until(lambda: all(n["reached"] for n in undone()), step=0.2)
     assert not undone()
+
+
+@pytest.mark.ci
+def test_a_snapshot_brings_no_words_of_an_erased_account(make_cluster, monkeypatch):
+    """The old replicas are busy with a slow pass, so their search indexes still have the words."""
+    def is_done(node):
+        return cluster.admin(4).checked("GET", path)["nodes"][node - 1]["done"]
+
+    def wait_everywhere(metric, least):
+        wait_until(lambda: all(cluster.admin(n).metrics()[metric] >= least for n in (1, 2, 3)),
+                   step=0.2)
+    cluster = make_cluster(4, partitions=1)
+    joe, markers = cluster.account(), {"body": marker()}
+    append(cluster.connect(1, joe), message(markers["body"]))
+    append(cluster.connect(1, cluster.account()), message("ann", 900000))
+    wait_everywhere("tidemark_search_index_messages", 2)
+    path = request_erasure(cluster, 4, cluster.account().name)  # Its passes truncate the log.
+    wait_until(lambda: all(map(is_done, cluster.ids())), step=0.2)
+
+    monkeypatch.setenv("TIDEMARKD_ERASURE_RATE", "1K")
+    for node in 1, 2, 3:
+        cluster.kill(node)
+        cluster.start(node)
+        cluster.wait_healthy()
+    path = request_erasure(cluster, 4, cluster.account().name)
+    wait_until(lambda: is_done(4), step=0.2)
+    wait_everywhere("tidemark_erasure_written_bytes_total", 200000)
+
+    path = request_erasure(cluster, 4, joe.name)
+    wait_until(lambda: is_done(4), step=0.2)
+    wait_drained(cluster, 1)
+    assert "snapshot received" in cluster.log(4) and not is_done(2)
+    wait_until(lambda: is_done(4), step=0.2)
+    assert found_on(cluster, [4], markers) == {}
 
 
 @pytest.mark.slow
