@@ -1301,7 +1301,8 @@ def test_only_a_current_backup_of_all_partitions_needs_no_other_node(missing, ou
     nodes = b"copies 3\n" + b"".join(b'%d {"state":"member"}\n' % n for n in range(1, 6))
     share = SimpleNamespace(read=lambda content: [content], audits=tmp_path,
                             audit_path=lambda at: str(tmp_path / "audit"))
-    save_audit(share, 0, Audit("", [], [{"partition": p, "outdated": True} for p in outdated], True))
+    lacking = [{"partition": p, "outdated": True} for p in outdated]
+    save_audit(share, 0, Audit("", [], lacking, True))
     parts = [Part(share, SimpleNamespace(node=node, missing=count, time=0, partitions=8,
                                          files={"nodes": nodes}))
              for node, count in enumerate(missing, 1)]
