@@ -50,7 +50,8 @@ COMMAND = Command(
            Option("--clients", "N", "The number of clients per workload (default: 4).",
                   options.integer, 4),
            Option("--pause", "SECONDS", """The minimum time between the starts of two
-                  operations of a client, to reduce the load (default: 0).""", options.real, 0.0),
+                  operations of a client, to reduce the load (default: 0).""", options.real, 0.0,
+                  yields=True),
            Option("--only", "WORKLOAD,...", """Run only these workloads (default: all): claims,
                   notes (claims that use annotations), registers, appends, moves (includes
                   copies) and replicas. With --guests, there are also rights and seen (per-user
