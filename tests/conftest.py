@@ -26,7 +26,8 @@ pytest.register_assert_rewrite(
     "lib.jmap_mail", "lib.jmap_mailboxes", "lib.jmap_races", "lib.jmap_sync", "lib.mailbox_model",
     "lib.notifications", "lib.search_results", "lib.traces", "loads", "logins", "metadata_entries",
     "node_commands", "projects", "repairs", "retention", "shared_boxes", "sieve_scripts", "sites",
-    "ximport")
+    "ximport", "guard_admin", "guard_console", "guard_deliveries", "guard_logins", "guard_mta",
+    "guard_push", "lib.guard_site")
 
 
 def part_of(text):

@@ -7,18 +7,15 @@ import tempfile
 
 import pytest
 
-pytest.register_assert_rewrite("guard_admin", "guard_console", "guard_deliveries", "guard_logins",
-                               "guard_mta", "guard_push", "guard_site")
-
-import guard_admin  # noqa: E402
-import guard_console  # noqa: E402
-import guard_deliveries  # noqa: E402
-import guard_logins  # noqa: E402
-import guard_mta  # noqa: E402
-import guard_push  # noqa: E402
-from lib.guard_site import GUARDS, HAS_SIEVE, Site  # noqa: E402
-from lib.server import ROOT  # noqa: E402
-from lib.waiting import wait_until  # noqa: E402
+import guard_admin
+import guard_console
+import guard_deliveries
+import guard_logins
+import guard_mta
+import guard_push
+from lib.guard_site import GUARDS, HAS_SIEVE, Site
+from lib.server import ROOT
+from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 

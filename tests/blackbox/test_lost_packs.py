@@ -89,7 +89,8 @@ def site(request, tmp_path):
             s.server.remove()
 
 
-with_backup = pytest.mark.parametrize("site", [True], indirect=True, ids=[""])
+# Otherwise pytest would take the scope of the fixture `site` in conftest.py.
+with_backup = pytest.mark.parametrize("site", [True], indirect=True, ids=[""], scope="function")
 
 
 def named(text):
