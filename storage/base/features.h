@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 9: what
+/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 10: what
  * they speak is closed. 2 to 4 never were, and know what 1 knows. */
 enum feature {
 	FEATURE_LARGE = 5,    /* messages above MESSAGE_PRESET_BYTES, log entries in groups */
@@ -84,7 +84,10 @@ enum feature {
 	FEATURE_SENDER_NAMES = 10,  /* the history records the names of senders */
 	FEATURE_BOUND_ADDRESS = 10, /* LMTP accepts addresses that are bound to an account */
 	FEATURE_STANDBY = 10,       /* a standby site pulls the committed entries */
-	PROTOCOL_NEWEST = 10,       /* the highest version above */
+
+	FEATURE_SITE_HISTORY = 11,     /* each start and leadership has a random id */
+	FEATURE_RESTORE_SETTINGS = 11, /* one op restores all settings of an account or a domain */
+	PROTOCOL_NEWEST = 11,          /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */
