@@ -294,6 +294,7 @@ room(server/admin USES server/http server/net server/front server/dialog server/
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
 	server/auth server/config server/directory server/imap/syntax server/sieve server/push
 	storage/change)
+include(server/admin/reports/health_advice.cmake)
 room(server/standby USES server/admin server/config server/directory replication/partition
 	replication/standby)
 room(server/admin/routes USES server/standby replication/standby

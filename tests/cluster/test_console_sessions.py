@@ -2,13 +2,11 @@
 import concurrent.futures
 import os
 import re
-import subprocess
 import time
 
 import pytest
 
 from lib.authenticator import enroll
-from lib.clusters import ROOT
 from lib.cold_commands import health_problems
 from lib.consolec import Console
 from lib.waiting import wait_until
@@ -37,7 +35,7 @@ def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
     report = health()[0]
     problem, = [p for p in report["problems"] if p["check"] == "running"]
     assert not report["healthy"] and problem["what"] == "node %d is not responding" % victim
-    assert "cluster start --node %d --dir " % victim in problem["advice"]
+    assert re.search(r"cluster start --dir .* --node %d\n" % victim, problem["advice"])
     wait_until(lambda: there.status("GET", "/accounts/" + account.name) == 200)
     here.call("DELETE", "/session")
     wait_until(lambda: not there.is_signed_in())
@@ -88,30 +86,6 @@ def test_only_the_operator_gets_a_trace_that_cannot_be_recorded(make_cluster):
     wait_until(lambda: support.send("GET", "/api" + path)[:2] == (503, {
         "error": "the audit log cannot record this request now; try again later"}), 120)
     wait_until(lambda: admin.request("GET", path)[0] == 200)
-
-
-@pytest.mark.slow
-def test_the_console_and_the_status_command_give_the_same_advice(cluster):
-    """The server and ops/status each have their own checks."""
-    victim = cluster.ids()[-1]
-
-    def problems():
-        return {problem["check"]: problem for problem in
-                cluster.admin(1).checked("GET", "/cluster/health")["problems"]}
-
-    def commands(text):
-        return [sorted(line[line.index("cluster "):].split()) for line in text.splitlines()
-                if "--node %d" % victim in line]
-
-    cluster.kill(victim)
-    wait_until(lambda: set(problems()) == {"running", "copied"})
-    found = problems()
-    printed = subprocess.run([os.path.join(ROOT, "ops", "cluster"), "status", "--dir", cluster.dir],
-                             env=cluster.env, text=True, stdout=subprocess.PIPE,
-                             stderr=subprocess.STDOUT, check=True).stdout
-    for problem in found.values():
-        assert problem["impact"] in printed
-    assert commands(found["running"]["advice"]) == commands(printed) != []
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ from lib.server import binary
 from lib.waiting import wait_until
 from loads import append
 from status_mock import partition, show
-from tidemark import cluster_state, node_reports, troubles
+from tidemark import cluster_state, node_reports
 
 LIMIT = 90.0  # seconds
 LANES = ("control", "bulk", "heartbeat")
@@ -277,16 +277,19 @@ def test_status_shows_what_another_machine_reports(says, probes, problems, lines
 def test_the_checks_from_the_outside_agree_with_the_server(cluster):
     def inside():
         problems = cluster.admin(1).checked("GET", "/cluster/health")["problems"]
-        return {p["check"]: p["impact"] for p in problems if p["check"] in troubles.ADVICE}
+        return {p["check"]: p for p in problems if p["check"] in cluster_state.Cluster.CHECKS}
 
     def outside():
         state = cluster_state.Cluster({"nodes": [dict(cluster.nodes[n], id=n) for n in (1, 2, 3)]})
-        return {check: impact for check, (impact, _) in troubles.ADVICE.items()
-                if any(getattr(state, check)())}
+        return {check for check in state.CHECKS if any(getattr(state, check)())}
 
     cluster.kill(3)
-    wait_until(lambda: (found := inside()) == outside() and set(found) == {"running", "copied"},
-               LIMIT)
+    wait_until(lambda: set(inside()) == outside() == {"running", "copied"}, LIMIT)
+    printed = subprocess.run([ROOT + "/ops/cluster", "status", "--dir", cluster.dir],
+                             env=cluster.env, text=True, capture_output=True).stderr
+    problem = inside()["running"]
+    for line in problem["impact"], *problem["advice"].split("\n"):
+        assert line.removeprefix(ROOT + "/") in printed
 
 
 def lone_node(problems):

@@ -176,8 +176,9 @@ def test_a_container_reports_that_its_backups_have_ceased(pods):
         found = str(pods.admin(0).checked("GET", "/cluster/health"))
         pods.stop(0)
         return found
-    assert "tidemark backup" not in health()
+    assert "there is no backup" in health()
     (pods.volume(0) / "copied").touch()
+    assert "tidemark backup" not in health()
     os.utime(pods.volume(0) / "copied", (1e9, 1e9))
     assert "the hourly job that runs `tidemark backup`" in health()
 

@@ -7,6 +7,7 @@ import pytest
 
 from status_mock import partition, show
 from tidemark import cluster_state, cluster_wait, node_reports
+from tidemark.health_advice import Commands
 
 
 def row(node, state="member"):
@@ -124,7 +125,7 @@ def test_the_advice_names_the_etcd_member_that_is_down(says, kind, states, actio
                for i, state in enumerate(states.split(), 1)]
     said = {"node": 1, "nodes": [], "coordinator": {"health": "silent"}}
     cluster = cluster_state.Cluster({"nodes": [{"id": 1, "admin": says(said)}], "etcd": members})
-    found = troubles.troubles_of(cluster, troubles.commands_of(kind, "ops/x", "/c"))
+    found = troubles.troubles_of(cluster, Commands(kind, "ops/x", "/c"))
     assert [t.do for t in found if "etcd" in t.what] == [action, action]
 
 
@@ -137,7 +138,7 @@ tidemark_disk_total_bytes 100
 tidemark_search_index_behind_seconds 30
 tidemark_backup_time_seconds 0
 """ % (time.time() + 2.5 * 86400)
-    commands = troubles.commands_of("node", "tidemark node", "")
+    commands = Commands("node", "tidemark node", "")
     found = [t.what for t in troubles.soon_of(1, figures.parse(text), commands)]
     assert found == ["node 1: the certificate for clients expires in 2 days",
                      "node 1: only 5 B of disk space is free", "node 1: there is no backup"]

@@ -154,7 +154,7 @@ class Cluster:
             elif p.get("learner"):
                 yield "moves", p, "to node %d" % p["learner"]
 
-    # What there is to be healthy, in this order; for each there is an advice in troubles.py.
+    # What there is to be healthy, in this order; health_advice.json has the advice for each.
     CHECKS = ("running", "etcd_seen", "undamaged", "ready", "connected", "reached", "is_reached",
               "disks_work", "lanes_open", "others_well", "etcd_whole", "undivided", "writable",
               "grown", "redundant", "serving", "committing", "copied", "measured")

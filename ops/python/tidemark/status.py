@@ -14,13 +14,14 @@ from typing import Any, Callable
 from tidemark import cluster_state, messages
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, figures_of_all
+from tidemark.health_advice import Commands
 from tidemark.node_reports import Json, ask_all, health_of, known_to, sharing_with_anyone
 from tidemark.options import Display
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (Trouble, backup_of, commands_of, encryption_of, reported_problems,
-                               soon_of, trouble_of, troubles_of, undiagnosed, upgrade_of)
+from tidemark.troubles import (Trouble, backup_of, encryption_of, reported_problems, soon_of,
+                               trouble_of, troubles_of, undiagnosed, upgrade_of)
 
 WATCH_SECONDS = 2
 PROBES_SECONDS = 3
@@ -31,7 +32,7 @@ WRONG = 3  # the exit code, if something is
 class Source:
     """The server or cluster to check."""
     processes: Callable[[], dict[str, Any]]  # as cluster_state.py takes them
-    kind: str = "node"  # with `place`, how the nodes were started: see troubles.commands_of()
+    kind: str = "node"  # with `place`, how the nodes were started: see Commands
     place: str = ""
     of: str = ""  # an admin port; if set, the nodes are those that this one knows
     encryption: Callable[[], LocalEncryption] = LocalEncryption
@@ -47,8 +48,8 @@ class Look:
             processes["nodes"] = known_to(source.of, ask_others=True)
         self.status, self.cluster = cluster_state.status(processes)
         is_orchestrated = any(said.get("orchestrated") for said in self.cluster.said.values())
-        self.commands = commands_of("orchestrated" if is_orchestrated else source.kind,
-                                    os.environ.get("ME", "ops/node"), source.place)
+        self.commands = Commands("orchestrated" if is_orchestrated else source.kind,
+                                 os.environ.get("ME", "ops/node"), source.place)
         standbys = [page["standby"] for page in self.cluster.said.values() if "standby" in page]
         if standbys:
             self.status["standby"] = min(standbys, key=lambda standby: int(standby["lag_ms"]))

@@ -1,6 +1,7 @@
 #include "server/admin/reports/health_checks.h"
 
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/health_advice.h"
 #include "server/admin/reports/health_probes.h"
 #include "server/admin/reports/health_standby.h"
 #include "storage/base/clock.h"
@@ -8,12 +9,6 @@
 
 #include <glib.h>
 #include <string.h>
-
-#define MORE     "If another node fails, mail may become unavailable."
-#define DEFERRED "Incoming mail waits in the MTA's queue."
-#define SOLE_COPY \
-	"restore a backup, or start with --accept-loss; see troubleshooting.md in the manual"
-#define INTACT "Mail is unavailable unless another node has it intact."
 
 enum {
 	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
@@ -25,195 +20,17 @@ enum {
 	STARTING_MILLISECONDS = 5000, /* for a node to connect to the others */
 };
 
-/* ---- advice ---- */
+/* ---- reporting ---- */
 
-/* The lines of `advice` are alternatives. In them, {id} is a node, and the other words in braces
- * are those of commands[]. */
-static const struct check {
-	const char *name;
-	bool is_warning;
-	const char *impact, *advice;
-} checks[] = {
-	{ "running", false,
-	  "A node failure pauses clients for 1 to 2 seconds during failover. " MORE,
-	  "{start}\n{replace}     # if the node is permanently lost" },
-	{ "replaced", false, MORE,
-	  "wait until its partitions are copied; if they stay unavailable, see containers.md in "
-	  "the manual" },
-	{ "starting", false, "Clients of this node may have to wait or reconnect.",
-	  "wait a few seconds" },
-	{ "etcd_seen", false, "None now, but failover is not possible if a node fails.", "{etcd}" },
-	{ "undamaged", false, INTACT,
-	  "check the disk and the node's log\n"
-	  "{replace}     # if the node does not repair itself; then add a new node" },
-	{ "ready", false, "Accounts that this node leads may be slow or unavailable.",
-	  "check the node's log" },
-	{ "connected", false, "A link failure pauses clients for 1 to 2 seconds during failover.",
-	  "check cluster.advertise, and that the cluster ports are open in both directions" },
-	{ "disks_work", false, "Accounts are unavailable if no other node can lead them. " MORE,
-	  "check the disk and the kernel's log on node {id}\n"
-	  "{replace}     # if the disk is broken; then add a new node" },
-	{ "lanes_open", false,
-	  "Mail may be slow. It is unavailable through nodes that have no working lane.",
-	  "open this TCP port for all other nodes, in the firewalls of both machines" },
-	{ "committing", false, "The accounts in these partitions cannot be changed. " DEFERRED,
-	  "fix the other problems first, then check the log of node {id}" },
-	{ "measured", false, "Unknown.",
-	  "try again in a few seconds, then check the log of node {id}" },
-	{ "finalized", true, "None now, but a blocked cluster port would go unnoticed.",
-	  "{finalize}" },
-	{ "etcd_whole", false,
-	  "None now. If etcd loses its quorum, a node failure makes mail unavailable.", "{etcd}" },
-	{ "writable", false, "The accounts in these partitions are read-only. " DEFERRED,
-	  "start the nodes that are down\n{add}" },
-	{ "grown", false, "None now, but a single disk failure would lose mail.", "{add}" },
-	{ "redundant", false, "None now, but a single disk failure would lose mail.",
-	  "start the nodes that are down\n{add}" },
-	{ "serving", false, "The accounts in these partitions are unavailable. " DEFERRED,
-	  "start the nodes that are down" },
-	{ "copied", false, "None now. " MORE,
-	  "start any nodes that are down, and wait for the copying to finish" },
-	{ "upgraded", true, "None, but the features of the new version are not available yet.",
-	  "install the new version on node {id}, and restart the node" },
-	{ "certificate", true, "Mail clients refuse to connect once the certificate has expired.",
-	  "renew the certificate, then {reload}" },
-	{ "etcd_certificate", true, "None now. " MORE, "{renew}" },
-	{ "disk", true, "When the disk is full, incoming mail waits in the MTA's queue.",
-	  "free some disk space\n{add}" },
-	{ "index", true, "Full-text searches are slow.",
-	  "after an import, wait for the index to catch up" },
-	{ "erasure", true, "Deleted data is still in the node's files and in its new backups.",
-	  "search the node's log for \"erasure is delayed\", or increase erasure.rate" },
-	{ "erasure_blocked", true, "Deleted data may still be in the node's files.",
-	  "restore the mail in aside/ on node {id} and delete it, as erasure.md in the manual "
-	  "explains" },
-	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
-	{ "set_aside", true, "Acknowledged changes were lost, so some messages may be missing.",
-	  "restore them from aside/ on node {id}, as troubleshooting.md in the manual explains" },
-	{ "replaced_aside", true,
-	  "None. Replaced data is deleted when its replacement is verified.",
-	  "see aside/ in the data directory of node {id}" },
-	{ "repaired", false, INTACT, "tidemark scrub" },
-	{ "scrub", true, "None now, but damaged data may go unnoticed.",
-	  "raise scrub.bandwidth and scrub.cpu-percent" },
-	{ "backup", true,
-	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
-	  "{backup}" },
-	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
-	  "run `tidemark scrub --now`, and then `tidemark backup`" },
-	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
-	  "{offsite}" },
-	{ "standby", true, "None now, but recent mail is lost if this site is lost.",
-	  "tidemark standby status     # on the standby\n"
-	  "tidemark standby remove     # if the standby is permanently lost" },
-	{ "standby_follows", true, "The standby may have mail that is missing here.",
-	  "rescue that mail and resynchronize the standby, as standby.md in the manual explains" },
-	{ "site_writable", false, "All accounts are read-only. " DEFERRED,
-	  "tidemark standby switch     # on the standby, to complete the switch\n"
-	  "tidemark standby resume     # to cancel it" },
-	{ "site_in_use", false, "No account is available at this site.",
-	  "direct clients and the MTA to the new site; see standby.md in the manual" },
-	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
-	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
-	{ "store_configured", false, "Old messages may be unavailable.",
-	  "copy the `cold` section and the credentials from another node or a backup, and reload" },
-	{ "store_prepared", true, "None now, but old messages may become unavailable.",
-	  "copy the `cold` section and the credentials from another node, and reload" },
-	{ "store_identity", false, "Old messages may be unavailable, and packing is paused.",
-	  "correct the store's url, and reload; see old-mail.md in the manual" },
-	{ "lifecycle", false, "The provider will destroy old mail. Packing is paused.",
-	  "remove the rule that `tidemark cold check` names" },
-	{ "lifecycle_safe", true, "None now, but old mail may become unreadable.",
-	  "remove the rule that `tidemark cold check` names" },
-	{ "lifecycle_known", true, "None now, but a rule could delete old mail.",
-	  "allow the store's key s3:GetLifecycleConfiguration, and run `tidemark cold check`" },
-	{ "heartbeat", true, "None now, but a restored copy of the cluster could delete old mail.",
-	  "tidemark cold status" },
-	{ "expiry", true, "None, but deleted mail takes up space.", "tidemark cold status" },
-	{ "packing", true, "None now, but old mail stays on the nodes' disks.",
-	  "tidemark cold status" },
-	{ "encrypted", true, "None now, but a stolen disk may reveal mail.",
-	  "convert node {id}; see encryption.md in the manual" },
-	{ "min_insync", true,
-	  "None now, but after a failure, this node accepts changes on fewer disks.",
-	  "set the same value on all nodes, and restart those that you change" },
-	{ "push", true, "Accounts that this node leads get no push messages.",
-	  "copy the `push` section from another node, and restart node {id}" },
-};
-
-/* ops/cluster sets TIDEMARK_CLUSTER_COMMAND to its own command line, with {verb} in it. */
-static const struct {
-	const char *word, *installed, *verb, *orchestrated; /* NULL: as `installed` */
-} commands[] = {
-	{ "{start}", "tidemark node restart     # on the machine of node {id}", "start --node {id}",
-	  "start the container, pod or process of node {id}" },
-	{ "{renew}", "tidemark node restart     # on the machine of node {id}", "start --node {id}",
-	  "renew cluster.etcd-cert, and restart node {id}" },
-	{ "{reload}", "run: systemctl reload tidemarkd", NULL, "send SIGHUP to node {id}" },
-	{ "{backup}", "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup",
-	  NULL, "check the hourly job that runs `tidemark backup` on node {id}" },
-	{ "{offsite}", "journalctl -u tidemark-offsite", NULL,
-	  "check the job that runs `tidemark offsite`" },
-	{ "{replace}", "tidemark node remove --lost {id}", "remove --node {id} --lost", NULL },
-	{ "{add}",
-	  "add a node: run `tidemark node token`, then `tidemark node join` on the new machine",
-	  "add", "add a node: start one more with an empty volume" },
-	{ "{finalize}", "tidemark node finalize", "finalize", NULL },
-	{ "{etcd}", "systemctl restart tidemark-etcd     # on each etcd member that is down",
-	  "start --etcd ID",
-	  "check the etcd in cluster.etcd, and the network path to it\n"
-	  "if etcd has lost its data, see containers.md in the manual" },
-};
-
-static bool is_orchestrated(const struct health *h)
-{
-	return json_is_true(json_object_get(h->cluster, "orchestrated"));
-}
-
-static json_t *advice_json(const struct health *h, const char *advice, json_int_t node)
-{
-	const char *trial = g_getenv("TIDEMARK_CLUSTER_COMMAND");
-	GString *text = g_string_new(advice);
-	char id[24];
-
-	for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
-		const char *command = commands[i].installed;
-
-		if (trial != NULL && commands[i].verb != NULL)
-			command = trial;
-		else if (is_orchestrated(h) && commands[i].orchestrated != NULL)
-			command = commands[i].orchestrated;
-		(void)g_string_replace(text, commands[i].word, command, 0);
-		if (command == trial)
-			(void)g_string_replace(text, "{verb}", commands[i].verb, 0);
-	}
-	(void)g_snprintf(id, sizeof(id), "%lld", node);
-	(void)g_string_replace(text, "{id}", id, 0);
-	char *valid = g_utf8_make_valid(text->str, -1);
-	json_t *j = json_string(valid);
-
-	g_free(valid);
-	(void)g_string_free(text, TRUE);
-	return j;
-}
-
+/* Each check needs an entry in ops/python/tidemark/health_advice.json. */
 void health_report(const struct health *h, const char *check, json_int_t node, json_int_t since,
 		   json_t *what)
 {
-	const struct check *c = checks;
+	json_t *problem = json_pack("{s:s, s:O, s:o, s:o}", "check", check, "what", what, "detail",
+				    what, "since", admin_json_or_null(since));
 
-	while (strcmp(c->name, check) != 0)
-		c++;
-	bool is_sole_copy = strcmp(check, "undamaged") == 0 && json_array_size(h->nodes) <= 1;
-	const char *advice =
-		is_sole_copy ? "check the disk and the node's log\n" SOLE_COPY : c->advice;
-
-	(void)json_array_append_new(h->problems,
-				    json_pack("{s:s, s:O, s:o, s:s, s:o, s:o, s:s}", "check", check,
-					      "what", what, "detail", what, "impact", c->impact,
-					      "advice", advice_json(h, advice, node), "since",
-					      admin_json_or_null(since), "severity",
-					      c->is_warning ? "warning" : "problem"));
+	(void)json_object_update_new(problem, health_advice(h, check, node));
+	(void)json_array_append_new(h->problems, problem);
 }
 
 /* Adds the figures to the problem that was reported last. Steals `detail`. */
@@ -500,10 +317,9 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 			      json_sprintf("node %lld: %s", id,
 					   offsite > 0 ? "no new backup has been copied off site"
 						       : "there is no off-site copy"));
-	/* Only an installed service has this variable of systemd, and a backup timer. A container
-	 * that has never made a backup may rely on snapshots of its volume. */
+	/* A trial server needs no backups. Only an installed service has this variable. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
-	    (g_getenv("RUNTIME_DIRECTORY") != NULL || (backup > 0 && is_orchestrated(h))))
+	    (g_getenv("RUNTIME_DIRECTORY") != NULL || health_is_orchestrated(h)))
 		health_report(h, "backup", id, (json_int_t)backup,
 			      json_sprintf("node %lld: %s", id,
 					   backup > 0 ? "no new backup has completed"
