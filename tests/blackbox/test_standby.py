@@ -11,6 +11,7 @@ import time
 import pytest
 
 from lib import erasure
+from lib.backups import expunge, rescue
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                           flip_in_mail, random_mail, run_script, scrub)
 from lib.cold_commands import wait_packed
@@ -396,6 +397,21 @@ def test_the_packs_of_an_absent_standby_stay(make_site, tmp_path):
         wait_packed(main.admin, stored)
         take_over(standby, "switch")
         assert bodies(standby.connect("ann")) == stored
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("source", ["standby", "retired site"])
+def test_mail_is_rescued_from_a_directory_with_any_role(main, standby, source):
+    stored = store(main, "ann", LARGE)
+    standby.wait_synced()
+    old, new = standby, main
+    if source == "retired site":
+        take_over(standby, "switch")
+        old, new = main, standby
+    old.stop()
+    expunge(new.connect("ann"))
+    rescue(new, old.data)
+    assert bodies(new.connect("ann")) == stored
 
 
 @pytest.mark.ci

@@ -14,7 +14,7 @@ from lib.clusters import ROOT
 from lib.erasure import run_erase
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from lib.server import Server, binary
+from lib.server import binary
 
 PARTITIONS = 3
 ALONE_SECONDS = 30  # R13
@@ -184,31 +184,6 @@ def run(*command):
     assert done.returncode == 0, done.stdout
 
 
-def restore_from_aside(cluster, node, names):
-    """The procedure of the manual."""
-    first, *others = items(cluster, node)
-    server = Server()
-    try:
-        shutil.copytree(first, server.data)
-        with open(server.config, "w") as f:
-            print("data:", server.data, file=f)
-            for name in ("imaps", "lmtp"):
-                print("%s: {listen: []}" % name, file=f)
-            for name in ("imap", "admin"):
-                print('%s: {listen: "127.0.0.1:%d"}' % (name, server.ports[name]), file=f)
-        for other in others:
-            run(*server.command(), "--merge", other)
-        run(*server.command(), "--restored", "--whole")
-        server.start()
-        run(ROOT + "/ops/backup", "--admin", "127.0.0.1:%d" % server.ports["admin"],
-            "--to", server.path("backup"))
-        server.stop()
-        run(ROOT + "/ops/restore", *names, "--into", "--from", server.path("backup"),
-            "--admin", cluster.nodes[node]["admin"], "--server", cluster.nodes[node]["imap"])
-    finally:
-        server.remove()
-
-
 def is_alarm_raised(cluster):
     problems = cluster.admin(1).checked("GET", "/cluster/health")["problems"]
     return "node 3: acknowledged changes were set aside" in [p["what"] for p in problems]
@@ -223,7 +198,8 @@ def test_lost_mail_is_set_aside_and_can_be_restored(cluster, mail):
     assert "UIDVALIDITY" in session.okay("UID FETCH 1:* FLAGS").codes()
     assert "the partition has lost acknowledged changes" in cluster.log(3)
     cluster.wait_until(lambda _: is_alarm_raised(cluster), what="reported")
-    restore_from_aside(cluster, 3, [a.name for a in lost])
+    run(ROOT + "/ops/rescue", cluster.data(3) + "/aside", "--admin", cluster.nodes[3]["admin"],
+        "--server", cluster.nodes[3]["imap"])
     for a, found in mail.read(1)[1].items():
         assert sorted(found.values()) == sorted({*lost[a].values(), *mail.subjects[a].values()})
 

@@ -322,16 +322,7 @@ def test_no_mail_is_lost_if_both_machines_take_over(begin):
     assert "was not removed" in site.sh(1, "tidemark node rejoin --accept-loss", fails=True)
     site.wait_healthy(2, [1, 3])
     assert inbox(site, 2)[0] == 2
-    site.sh(2, """set -e; cd /var/tmp
-        cp -r /var/lib/tidemark.removed aside
-        printf '%s\\n' 'data: /var/tmp/aside' 'imap: {listen: "127.0.0.1:2143"}' \\
-            {imaps,lmtp}': {listen: []}' 'admin: {listen: "127.0.0.1:2080"}' >aside.yaml
-        tidemarkd --config aside.yaml --restored --whole
-        tidemarkd --config aside.yaml >log 2>&1 &
-        curl -sf --retry 60 --retry-all-errors --retry-delay 1 127.0.0.1:2080/readyz
-        tidemark backup --admin 127.0.0.1:2080 --to /var/tmp/aside-backup
-        kill $!
-        tidemark restore joe --into --from /var/tmp/aside-backup""")
+    site.sh(2, "tidemark rescue /var/lib/tidemark.removed")
     assert inbox(site, 1)[0] == 3
 
 

@@ -51,6 +51,16 @@ class Place:
         return other.start()
 
 
+def rescue(server, *args, code=0):
+    """Runs ops/rescue for this server, and returns its messages and its result."""
+    done = subprocess.run(
+        [os.path.join(ROOT, "ops/rescue"), *args, "--admin", "127.0.0.1:%d" % server.admin.port,
+         "--server", "127.0.0.1:%d" % server.ports["imap"]],
+        env=dict(os.environ, TIDEMARKD=binary()), text=True, capture_output=True, timeout=300)
+    assert done.returncode == code, done.stderr
+    return done.stderr, json.loads(done.stdout or "null")
+
+
 def append(c, names, folder="INBOX", flags="", size=0):
     for name in names:
         mail = simple_mail(subject=str(name), body="x" * size + "\r\n")

@@ -107,25 +107,29 @@ class Healing:
         digests = [hashlib.sha256(message.body).digest() for message in box.messages(uids)]
         return digests == [digest] and not box.structure_fault(uids)
 
+    def from_server(self, there: Admin, name: str, now: Session, emailids: list[str]) -> None:
+        """Heals from a private server, where the account is called `name`."""
+        for emailid in emailids:
+            lost = self.unreadable[emailid]
+            try:
+                digest = self.transfer(there, name, emailid)
+            except AdminError as e:
+                lost.why = "the server did not accept the backup's copy: %s" % e
+                if self.lacks_room:
+                    break
+                continue
+            if digest is not None and self.reads_back(now, lost.copies[0], digest):
+                self.healed += self.unreadable.pop(emailid).copies
+            elif digest is not None:
+                lost.why = "the backup's copy was stored, but could not be read back"
+
     def from_backup(self, wanted: Wanted, emailids: list[str]) -> None:
         before = len(self.healed)
         with past(self.program, wanted, self.here.admin) as (there, reached), closing(
                 self.here.account(self.account)) as now:
             name = name_in_backup(there.admin, self.account,
                                   identity_of(self.here.admin, self.account))
-            for emailid in emailids:
-                lost = self.unreadable[emailid]
-                try:
-                    digest = self.transfer(there.admin, name, emailid)
-                except AdminError as e:
-                    lost.why = "the server did not accept the backup's copy: %s" % e
-                    if self.lacks_room:
-                        break
-                    continue
-                if digest is not None and self.reads_back(now, lost.copies[0], digest):
-                    self.healed += self.unreadable.pop(emailid).copies
-                elif digest is not None:
-                    lost.why = "the backup's copy was stored, but could not be read back"
+            self.from_server(there.admin, name, now, emailids)
         if len(self.healed) > before:
             say("%s: healed %s in place from the backup of %s" % (
                 self.account, counted(len(self.healed) - before, "message", "messages"),

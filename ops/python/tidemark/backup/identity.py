@@ -54,20 +54,25 @@ def find_identity(admin: Admin, name: str) -> Identity | None:
         return None
 
 
-def name_in_backup(backup: Admin, name: str, identity: Identity | None) -> str:
-    """Returns the name that the account with this identity has in the backup, or else `name`.
+def await_identity(backup: Admin, name: str) -> Identity | None:
+    """Like find_identity(), for an account that a private server lists.
 
     The backup of a cluster node may lack the partition of a name that a rename has given. The
     backup's server then restores that name soon after its start."""
+    deadline = time.monotonic() + NAME_REPAIR_SECONDS
+    while (found := find_identity(backup, name)) is None and time.monotonic() < deadline:
+        time.sleep(0.2)
+    return found
+
+
+def name_in_backup(backup: Admin, name: str, identity: Identity | None) -> str:
+    """Returns the name that the account with this identity has in the backup, or else `name`."""
     if identity is None or not identity.renamed:
         return name
-    deadline = time.monotonic() + NAME_REPAIR_SECONDS
     for listed in backup.get("/accounts")["accounts"]:
         if listed["created"] != identity.created:
             continue
-        while (found := find_identity(backup, listed["name"])) is None and (
-                time.monotonic() < deadline):
-            time.sleep(0.2)
+        found = await_identity(backup, listed["name"])
         if found is not None and found.is_same(identity):
             return str(listed["name"])
     return name

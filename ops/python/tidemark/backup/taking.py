@@ -17,7 +17,7 @@ from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
 from tidemark.backup.cold_faults import store_doubt
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.retention import Expiry, expire
-from tidemark.backup.unpack import remove_left
+from tidemark.backup.unpack import remove_unclaimed
 from tidemark.backup.vault import NEW, Content, Run, Share, Vault
 from tidemark.backup.words import size_text
 from tidemark.migrate.admin import Admin
@@ -162,7 +162,7 @@ def clean(share: Share) -> None:
     for path in glob.glob(os.path.join(glob.escape(share.files), NEW + "*")):
         with suppress(OSError):
             os.unlink(path)
-    remove_left(share)
+    remove_unclaimed(share.path)
 
 
 @dataclass

@@ -19,10 +19,11 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
+from tidemark.admin import AdminError
 from tidemark.backup import cold_stores
 from tidemark.backup.session import Server
 from tidemark.backup.vault import Content, Progress, Run, Share
@@ -182,15 +183,27 @@ def temporary_in(share: Share, elsewhere: str) -> str:
     return tempfile.mkdtemp(prefix="tidemark-" + TEMPORARY, dir=elsewhere)
 
 
-def remove_left(share: Share) -> None:
-    """Those of restores that were killed."""
-    for name in os.listdir(share.path):
-        if name.startswith(TEMPORARY):
-            fd = os.open(os.path.join(share.path, name), os.O_RDONLY)
-            with suppress(BlockingIOError):
+@contextmanager
+def claimed(folder: str) -> Iterator[str]:
+    """Protects a temporary directory from remove_unclaimed(), and deletes it at the end."""
+    fd = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        yield folder
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+        os.close(fd)
+
+
+def remove_unclaimed(parent: str, prefix: str = TEMPORARY) -> None:
+    """Deletes the temporary directories of commands that were killed."""
+    for name in os.listdir(parent):
+        if name.startswith(prefix):
+            with suppress(OSError), ExitStack() as stack:
+                fd = os.open(os.path.join(parent, name), os.O_RDONLY | os.O_DIRECTORY)
+                stack.callback(os.close, fd)
                 fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                shutil.rmtree(os.path.join(share.path, name), ignore_errors=True)
-            os.close(fd)
+                shutil.rmtree(os.path.join(parent, name), ignore_errors=True)
 
 
 def free_port() -> int:
@@ -227,19 +240,35 @@ def configure(folder: str, data: str, port: int, cold: dict[str, Any]) -> tuple[
     return path, admin
 
 
+class DamagedPartitions(Trouble):
+    """The private server runs, but refuses to serve some partitions."""
+
+
 def wait_ready(here: Server, process: subprocess.Popen[bytes], log: str) -> None:
-    end = time.monotonic() + START_SECONDS
-    while process.poll() is None and time.monotonic() < end:
-        if here.admin.is_ready():
+    end, status = time.monotonic() + START_SECONDS, {}
+    while process.poll() is None and time.monotonic() < end and not status.get("stopped"):
+        with suppress(Trouble):
+            status = here.admin.get("/status")
+        if status.get("ready"):
             return
         time.sleep(0.02)
     with open(log, encoding="utf-8", errors="replace") as f:
-        last = (f.read().strip().splitlines() or ["its log is empty"])[-1]
-    raise Trouble("the temporary server that reads the backup did not start: %s" % last)
+        lines = f.read().strip().splitlines() or ["its log is empty"]
+    if status.get("stopped"):
+        raise DamagedPartitions("some partitions are damaged: " + next(
+            (line for line in lines if "level=error" in line), lines[-1]))
+    raise Trouble("the temporary server that reads the data did not start: %s" % lines[-1])
+
+
+def admit_logins(here: Server) -> None:
+    """The data may be that of a site that a switch has retired. A site without a standby refuses
+    the request, and any other failure shows at the first login."""
+    with suppress(AdminError):
+        here.admin.post("/standby/resume", {"force": True})
 
 
 @contextmanager
-def serving(program: str, data: str, cold: dict[str, Any]) -> Iterator[Server]:
+def serving(program: str, data: str, cold: dict[str, Any], *options: str) -> Iterator[Server]:
     """A server on a data directory, for this process alone."""
     with tempfile.TemporaryDirectory(prefix="tidemark-") as folder:  # a socket's path is short
         port = free_port()
@@ -248,11 +277,12 @@ def serving(program: str, data: str, cold: dict[str, Any]) -> Iterator[Server]:
                                          server="127.0.0.1:%d" % port))
         log = os.path.join(folder, "log")
         with open(log, "wb") as f:
-            process = subprocess.Popen([program, "--config", config, "--repair-names"],
+            process = subprocess.Popen([program, "--config", config, "--repair-names", *options],
                                        stdin=subprocess.DEVNULL, stdout=f, stderr=f,
                                        start_new_session=True, preexec_fn=die_with_parent)
         try:
             wait_ready(here, process, log)
+            admit_logins(here)
             yield here
         finally:
             process.terminate()
@@ -268,16 +298,10 @@ def unpacked(program: str, wanted: Wanted, progress: Progress,
              elsewhere: str = ELSEWHERE) -> Iterator[tuple[str, int]]:
     """A data directory for a while, and of when it is. `elsewhere`: where it is, if it cannot be
     beside the backup."""
-    folder = temporary_in(wanted.share, elsewhere)
-    fd = os.open(folder, os.O_RDONLY)
-    try:
-        fcntl.flock(fd, fcntl.LOCK_EX)
+    with claimed(temporary_in(wanted.share, elsewhere)) as folder:
         with wanted.share.locked(False):
             reached = unpack(wanted, folder, True, program, progress)
         yield folder, reached
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-        os.close(fd)
 
 
 @contextmanager

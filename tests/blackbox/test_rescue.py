@@ -1,0 +1,114 @@
+"""ops/rescue. The tests of standbys and of rollbacks use it on their directories too."""
+import os
+import pathlib
+import random
+import shutil
+
+import pytest
+
+from lib.backups import append, mails, rescue
+from lib.bitflips import LARGE, append_all, bodies, flip_in_mail, random_mail
+from lib.imapc import Client
+from lib.server import Server
+
+
+@pytest.fixture
+def node():
+    server = Server().start()
+    server.admin.add("joe", "secret")
+    yield server
+    server.remove()
+
+
+def log_in(server, name="joe"):
+    c = Client(server.host, server.ports["imap"])
+    c.login(name, "secret")
+    return c
+
+
+def save(server, to):
+    server.kill()
+    shutil.copytree(server.data, to, ignore=shutil.ignore_patterns("reserve"))
+    server.start()
+    return to
+
+
+def roll_back(server, saved, old):
+    """Moves the data directory to `old`, and continues from an earlier copy."""
+    server.kill()
+    os.renames(server.data, old)
+    shutil.copytree(saved, server.data)
+    server.start()
+    return old
+
+
+def contents(folder):
+    return {p: p.read_bytes() for p in pathlib.Path(folder).rglob("*")
+            if p.is_file() and p.name != "reserve"}
+
+
+def test_lost_mail_returns_once_and_only_to_its_account(node, tmp_path):
+    node.admin.add("ann", "secret")
+    append(log_in(node), ["moved"])
+    saved = save(node, tmp_path / "saved")
+    c = log_in(node)
+    c.okay("CREATE Work")
+    c.okay("SETACL Work ann lr")
+    append(c, ["lost"], "Work", "\\Flagged", size=300000)
+    append(log_in(node, "ann"), ["private"])
+    lost = mails(c, "Work")
+    old = roll_back(node, saved, tmp_path / "old")
+    before = contents(old)
+    c = log_in(node)
+    c.select("INBOX")
+    c.okay("CREATE Other")
+    c.okay("MOVE 1 Other")
+    node.admin.checked("POST", "/accounts/joe/rename", {"name": "joseph"})
+    node.admin.delete("ann")
+    node.admin.add("ann", "secret")
+    (tmp_path / "work/tidemark-rescue-killed").mkdir(parents=True)
+
+    text, result = rescue(node, old, "--work", tmp_path / "work", code=1)
+    assert (result["added"], result["problems"]) == (1, ["ann"])
+    assert "Work is no longer shared with ann" in text
+    c, ann = log_in(node, "joseph"), log_in(node, "ann")
+    assert mails(c, "Work") == lost and mails(c)[1] == 0 and mails(ann)[1] == 0
+    assert not os.listdir(tmp_path / "work")
+
+    _, result = rescue(node, old, "--account", "joe", "--account", "ANN", "--by-name")
+    assert result["added"] == 1 and list(mails(ann)[0]) == ["private"]
+    assert contents(old) == before
+
+
+@pytest.mark.ci
+def test_each_item_counts_and_a_damaged_one_fails_the_command(node, tmp_path):
+    saved = save(node, tmp_path / "saved")
+    for n in 1, 2, 3:
+        append(log_in(node), [n])
+        roll_back(node, saved, tmp_path / ("aside/%d-discarded-p0/data" % n))
+    damaged = tmp_path / "aside/2-discarded-p0/data"
+    shutil.rmtree(damaged / "log")
+    _, result = rescue(node, tmp_path / "aside", code=1)
+    assert result["unread"] == [str(damaged)] and sorted(mails(log_in(node))[0]) == ["1", "3"]
+
+
+@pytest.mark.ci
+@pytest.mark.local_bodies("damages a body in its file")
+def test_a_message_that_is_present_but_unreadable_is_healed(node, tmp_path):
+    mail = random_mail(random.Random(1), LARGE)
+    append_all(log_in(node), [mail])
+    node.stop()
+    shutil.copytree(node.data, tmp_path / "old")
+    flip_in_mail(node.data, "bulk/*", mail)
+    node.start()
+    _, result = rescue(node, tmp_path / "old")
+    assert (result["added"], result["healed"]) == (0, 1) and bodies(log_in(node)) == [mail]
+
+
+@pytest.mark.ci
+def test_a_wrong_directory_or_name_is_no_success(node, tmp_path):
+    assert "is no data directory" in rescue(node, tmp_path, code=1)[0]
+    assert "a server is using it" in rescue(node, node.data, code=1)[0]
+    saved = save(node, tmp_path / "saved")
+    assert "--by-name needs --account" in rescue(node, saved, "--by-name", code=2)[0]
+    assert rescue(node, saved, "--account", "jo", code=1)[1]["problems"] == ["jo"]
