@@ -4,6 +4,7 @@
 #include "server/admin/dispatch.h"
 #include "server/directory/domain_find.h"
 #include "storage/base/audit_id.h"
+#include "storage/base/audit_name.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 
@@ -55,16 +56,6 @@ static void put_settings(struct buf *out, json_t *body)
 	}
 }
 
-/* The entry outlives the erasure of the account, so it has only "j…@example.org". */
-static void put_deleted_name(struct buf *out, const char *name)
-{
-	const char *domain = strrchr(name, '@');
-
-	if (name[0] != '\0')
-		buf_printf(out, "%.*s…%s", (int)(g_utf8_next_char(name) - name), name,
-			   domain == NULL ? "" : domain);
-}
-
 static void put_placeholder(struct buf *out, const struct audited *x, struct span key)
 {
 	if (key.at[0] == '.')
@@ -72,7 +63,7 @@ static void put_placeholder(struct buf *out, const struct audited *x, struct spa
 	else if (span_is(key, "values"))
 		put_settings(out, x->body);
 	else if (span_is(key, "name") && (x->operation->audit_flags & AUDIT_REMOVAL) != 0)
-		put_deleted_name(out, x->name);
+		audit_put_short_name(out, x->name);
 	else if (span_is(key, "name"))
 		buf_puts(out, x->name);
 	else if (span_is(key, "domain"))

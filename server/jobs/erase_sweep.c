@@ -1,5 +1,6 @@
 #include "server/jobs/erase_sweep.h"
 
+#include "server/jobs/audit_redaction.h"
 #include "server/jobs/guest_sweep.h"
 #include "server/jobs/share_sweep.h"
 
@@ -10,7 +11,7 @@ enum { ANSWER_MILLISECONDS = 10 * 1000 }; /* much longer than a failover */
 struct collection {
 	uint64_t round; /* of the eraser */
 	uint64_t ticket;
-	bool has_removed_guests; /* and the share records, whose keys name their owners */
+	bool has_removed_guests; /* and the names in share records and in the audit log */
 };
 
 struct erase_sweep {
@@ -44,13 +45,23 @@ static void ask_leader(struct erase_sweep *s)
 	ask_send_read(a, on_leader_answer, s);
 }
 
-static void on_shares_removed(void *data, bool is_complete)
+static void on_audit_redacted(void *data, bool is_complete)
 {
 	struct erase_sweep *s = data;
 
 	s->collections[s->partition.v].has_removed_guests = is_complete;
 	if (is_complete)
 		ask_leader(s); /* for the new log position */
+	else
+		sweep_next(s->sweep, NULL);
+}
+
+static void on_shares_removed(void *data, bool is_complete)
+{
+	struct erase_sweep *s = data;
+
+	if (is_complete)
+		audit_redaction_run(sweep_front(s->sweep), s->partition.v, on_audit_redacted, s);
 	else
 		sweep_next(s->sweep, NULL);
 }

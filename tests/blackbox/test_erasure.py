@@ -18,6 +18,7 @@ from lib.lmtpc import Lmtp
 from lib.managesievec import Sieve
 from lib.ports import free_ports
 from lib.server import ROOT, binary, with_hooks
+from lib.standbys import run_command
 from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -269,3 +270,27 @@ def test_a_pass_of_many_steps_loses_nothing_while_a_neighbour_writes(node):
     assert find(node.data, {"body": word}) == {}
     node.start()
     assert bodies(log_in(node, "ann", create=False)) == kept
+
+
+def test_the_audit_log_loses_the_name_of_an_erased_target(node):
+    word, ask = marker(), node.admin.checked
+    leaver, others = word + "@gone.example", ["ann+x@example.org", "bob@outside.example"]
+    for domain in "example.org", "gone.example":
+        ask("POST", "/domains", {"name": domain})
+    for name in leaver, word, "ann@example.org":
+        node.admin.add(name, "pw")
+    ask("POST", "/aliases", {"name": "info@example.org", "targets": [leaver, *others, word]})
+    ask("PUT", "/aliases/info@example.org", {"targets": [  # The entry is truncated.
+        "%s+%d@gone.example" % (word, i) for i in range(20)]})
+    for _ in range(100):  # a page of newer entries
+        ask("PUT", "/aliases/info@example.org", {"targets": others})
+    for name in leaver, word:
+        node.admin.delete(name)
+    ask("DELETE", "/domains/gone.example")
+    ask("PUT", "/domains/example.org", {"catch_all": ["nobody@example.org"]})
+    assert find(node.data, {"name": word})
+    erase(node, leaver)
+    assert not find(node.data, {"name": word})
+    log = run_command(node.admin, "audit", "--domain", "example.org", "--limit", "200").stdout
+    assert "for %s…@gone.example, %s, %s…." % (word[0], ", ".join(others), word[0]) in log
+    assert "(catch all: n…@example.org)" in log and log.count("set the targets") == 101
