@@ -195,7 +195,8 @@ static int attempt_bootstrap(struct bootstrap *b)
 {
 	const struct node_cluster_options *o = b->options->cluster;
 	struct etcd_survey s;
-	int rc = b->responder != NULL ? OK : empty_peer_open(o, b->peer_list, &b->responder);
+	bool needs_responder = b->responder == NULL && b->options->why_only_join == NULL;
+	int rc = needs_responder ? empty_peer_open(o, b->peer_list, &b->responder) : OK;
 
 	buf_reset(&b->why);
 	if (rc != OK)
@@ -214,6 +215,8 @@ static int attempt_bootstrap(struct bootstrap *b)
 			   "etcd is not empty: its cluster %s is incomplete, or has no node in "
 			   "cluster.initial-peers",
 			   s.used);
+	else if (b->options->why_only_join != NULL)
+		buf_printf(&b->why, "etcd has no cluster; %s", b->options->why_only_join);
 	else if (is_address_of(b->address, b->peers[0]))
 		return found_cluster(b);
 	else

@@ -13,6 +13,8 @@ struct bootstrap_options {
 	unsigned partitions; /* of a new cluster */
 	/* Found a cluster of one node with the standalone data in `dir`, if etcd is empty. */
 	bool keeps_data;
+	/* Why this node may only join a cluster, and takes no part in creating one; or NULL. */
+	const char *why_only_join;
 	/* Sleeps between two attempts. Returns false if the process must stop. */
 	bool (*pause)(void);
 };

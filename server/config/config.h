@@ -87,6 +87,8 @@ struct config {
 	const struct config_place *places; /* config_where() */
 	struct span doubts;                /* one line for each value that is probably a mistake */
 
+	const char *installation_record; /* a file; NULL: none */
+
 	const char *data;     /* the data directory */
 	uint64_t encryption;  /* enum config_encryption */
 	const char *hostname; /* in greetings and Received; default: the machine's */

@@ -78,6 +78,28 @@ static void check_erasure(struct config_reader *r)
 		tell_pair(r, "erasure.messages", "erasure.deadline", "needs an erasure.deadline");
 }
 
+/* Returns the directory with a final slash, for g_free(). Links are resolved if it exists. */
+static char *canonical_directory(const char *path)
+{
+	char real[PATH_MAX];
+	g_autofree char *dir =
+		g_canonicalize_filename(realpath(path, real) != NULL ? real : path, NULL);
+
+	return g_strconcat(dir, "/", NULL);
+}
+
+static void check_installation_record(struct config_reader *r)
+{
+	if (r->c->installation_record == NULL || r->c->data == NULL)
+		return;
+	g_autofree char *parent = g_path_get_dirname(r->c->installation_record);
+	g_autofree char *place = canonical_directory(parent);
+	g_autofree char *data = canonical_directory(r->c->data);
+
+	if (g_str_has_prefix(place, data))
+		tell_pair(r, "installation-record", "data", "must be outside the data directory");
+}
+
 static void tell_clash(void *data, const char *path, const char *other, unsigned port)
 {
 	char text[128];
@@ -131,6 +153,7 @@ void config_check_together(struct config_reader *r)
 	if (c->cluster.is_there)
 		check_cluster(r);
 	check_erasure(r);
+	check_installation_record(r);
 	if (r->error_count == 0 && config_stores_write_flaw(c) != NULL)
 		tell_pair(r, "cold.write", "cold.stores", config_stores_write_flaw(c));
 	check_console(r);

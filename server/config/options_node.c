@@ -8,6 +8,11 @@ static const char *const level_choices[] = { "debug", "info", "warn", "error", N
 static const struct option rows[] = {
 	{ "data", OPTION_STRING, AT(data), .example = "/var/lib/tidemark", .required = true,
 	  .doc = "The data directory of this node. Created if it does not exist." },
+	{ "installation-record", OPTION_STRING, AT(installation_record),
+	  .example = "/var/lib/tidemark-installation/record",
+	  .doc = "A file in which the node records its installation and role. While it exists, the "
+		 "node refuses an empty data directory, except to rejoin a cluster. Its directory "
+		 "must exist, and must not be on the disk that is mounted for the data." },
 	{ "hostname", OPTION_STRING, AT(hostname), .example = "mail.example.org",
 	  .doc = "The host name in greetings and in the Received header of delivered mail. "
 		 "Defaults to the machine's host name." },

@@ -3,6 +3,7 @@
 #include "replication/cluster_bootstrap.h"
 #include "replication/cluster_setup.h"
 #include "server/config/cluster_key.h"
+#include "server/main/installation.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 
@@ -162,6 +163,10 @@ int cluster_await_identity(const struct config *c, bool keeps_data)
 
 	if (c->cluster.initial_peers.count == 0)
 		return OK;
+	g_autofree char *why_only_join =
+		installation_check_empty(c, &why) == OK ? NULL : g_strndup(why.at, why.bytes);
+
+	buf_reset(&why);
 	int rc = cluster_options(c, &options, &why);
 
 	if (rc == OK)
@@ -172,6 +177,7 @@ int cluster_await_identity(const struct config *c, bool keeps_data)
 			.peer_count = (unsigned)c->cluster.initial_peers.count,
 			.partitions = (unsigned)c->partitions,
 			.keeps_data = keeps_data,
+			.why_only_join = why_only_join,
 			.pause = pause_unless_stopped });
 	else
 		log_error("cannot load the cluster key", LOG_SPAN("why", buf_span(&why)));
@@ -194,6 +200,8 @@ int cluster_set_up(const struct config *c, const struct cluster_request *request
 		buf_puts(why, "the configuration has no `cluster` section");
 		return ERR_BAD_INPUT;
 	}
+	if (request->create && installation_check_empty(c, why) != OK)
+		return ERR_DENIED;
 	rc = cluster_options(c, &options, why);
 	if (rc != OK)
 		return rc;

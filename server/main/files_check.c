@@ -1,6 +1,7 @@
 #include "server/main/files_check.h"
 
 #include "server/main/encryption.h"
+#include "server/main/installation.h"
 #include "server/net/tls.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
@@ -111,6 +112,8 @@ static void check_data(struct check *k, const struct config *c)
 	tell_file(k, "data", config_where(c, "data"), &why, &none);
 	(void)encryption_check(c, &why);
 	tell_file(k, "encryption", config_where(c, "encryption"), &why, &none);
+	(void)installation_check_place(c, &why);
+	tell_file(k, "installation-record", config_where(c, "installation-record"), &none, &why);
 	g_free(dir);
 }
 

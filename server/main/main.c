@@ -10,6 +10,7 @@
 #include "server/main/cold_setup.h"
 #include "server/main/encryption.h"
 #include "server/main/files_check.h"
+#include "server/main/installation.h"
 #include "server/main/pack_audit.h"
 #include "server/main/passwords.h"
 #include "server/main/permissions.h"
@@ -71,6 +72,9 @@ static const char usage[] =
 	"                   --uidvalidity-above: choose values above N, the highest UIDVALIDITY\n"
 	"                   that clients may have seen. --whole: confirm that partitions that\n"
 	"                   are empty here were empty on all other nodes of the cluster too\n"
+	"       tidemarkd --config FILE --forget-installation\n"
+	"                   delete the file installation-record, so that an empty data\n"
+	"                   directory starts as a new installation\n"
 	"       tidemarkd --config FILE --replay CHANGES --until SECONDS\n"
 	"                 [--only PARTITION [--last-entry N]]\n"
 	"                   used by `tidemark restore`: roll a copy of a data directory forward\n"
@@ -127,7 +131,7 @@ struct options {
 	unsigned nodes, partitions, node, above, until;
 	guint64 last_entry;
 	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
-	bool verify_packs, found_cluster;
+	bool verify_packs, found_cluster, forget_installation;
 	struct server_options server;
 };
 
@@ -206,6 +210,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
 	case 'K': o->verify_packs = true; return true;
+	case 'G': o->forget_installation = true; return true;
 	case 'W': o->passwords = true; return true;
 	case 'V': o->version = true; return true;
 	case 'h': o->help = true; return true;
@@ -253,6 +258,9 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "route", required_argument, NULL, 'r' },
 		{ "create-cluster", required_argument, NULL, 'C' },
 		{ "found-cluster", no_argument, NULL, 'F' },
+		{ "f", no_argument, NULL, 'F' }, /* released abbreviations */
+		{ "fo", no_argument, NULL, 'F' },
+		{ "forget-installation", no_argument, NULL, 'G' },
 		{ "nodes", required_argument, NULL, 'N' },
 		{ "partitions", required_argument, NULL, 'P' },
 		{ "join", required_argument, NULL, 'J' },
@@ -384,8 +392,10 @@ static int set_up(const struct config *config, const struct options *o)
 		.node = o->node,
 	};
 	struct buf out = { 0 }, why = { 0 };
-	int rc = cluster_set_up(config, &request, &out, &why);
+	int rc = installation_check_restore(config, &why);
 
+	if (rc == OK)
+		rc = cluster_set_up(config, &request, &out, &why);
 	if (rc == OK)
 		(void)printf("%.*s\n", (int)out.bytes, out.at);
 	buf_free(&out);
@@ -493,12 +503,41 @@ static int require_encryption(const struct config *config)
 	return rc;
 }
 
+static int require_installation(const struct config *config)
+{
+	struct buf why = { 0 };
+	int rc = installation_check_start(config, &why);
+
+	if (rc != OK)
+		log_error("the data directory is empty or incomplete; not starting",
+			  LOG_SPAN("why", buf_span(&why)));
+	buf_free(&why);
+	return rc;
+}
+
+static int forget_installation(const struct config *config)
+{
+	struct buf why = { 0 };
+	int rc = installation_forget(config, &why);
+
+	if (rc == OK)
+		(void)printf("if %s is empty, the next start creates a new installation\n",
+			     config->data);
+	return end(rc, &why);
+}
+
 static int change_standby(const struct config *config, const char *action)
 {
 	struct buf why = { 0 };
 
 	raise_file_limit();
-	return end(standby_command(config, action, &why), &why);
+	int rc = installation_check_restore(config, &why);
+
+	if (rc == OK)
+		rc = standby_command(config, action, &why);
+	if (rc == OK)
+		installation_update(config);
+	return end(rc, &why);
 }
 
 static int found_with_data(const struct config *config)
@@ -511,6 +550,8 @@ static int found_with_data(const struct config *config)
 		log_error("a standby must take over before it can found a cluster");
 		return EXIT_FAILURE;
 	}
+	if (require_installation(config) != OK)
+		return EXIT_FAILURE;
 	(void)block_signals();
 	raise_file_limit();
 	return cluster_await_identity(config, true) == OK ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -519,6 +560,8 @@ static int found_with_data(const struct config *config)
 static int run_standby(const struct config *config, const sigset_t *signals)
 {
 	struct standby_server *s = NULL;
+
+	installation_update(config);
 	int sig = 0, rc = standby_server_start(config, &s);
 
 	while (rc == OK && sigwait(signals, &sig) == 0 && sig == SIGHUP)
@@ -542,6 +585,8 @@ static int run(struct config *config, const struct options *o)
 	raise_file_limit();
 	mail_init();
 	int rc = require_encryption(config);
+	if (rc == OK)
+		rc = require_installation(config);
 	if (rc == OK)
 		rc = permissions_check(config);
 	if (rc == OK && standby_files_exist(config->data))
@@ -610,6 +655,7 @@ int main(int argc, char **argv)
 		     : o.merge != NULL                    ? merge(&config, o.merge)
 		     : o.standby != NULL                  ? change_standby(&config, o.standby)
 		     : o.found_cluster                    ? found_with_data(&config)
+		     : o.forget_installation              ? forget_installation(&config)
 		     : o.passwords                        ? print_passwords(&config)
 		     : o.verify_packs                     ? pack_audit_main(&config)
 		     : o.restored                         ? mark_restored(&config, &o)

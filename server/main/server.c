@@ -27,6 +27,7 @@
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
 #include "server/main/encryption.h"
+#include "server/main/installation.h"
 #include "server/main/secret.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
@@ -440,6 +441,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 		return rc;
 	}
 	stores_file_update(s->config.data, &s->config);
+	installation_update(&s->config);
 	*ret = s;
 	return OK;
 }

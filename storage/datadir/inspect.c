@@ -136,7 +136,7 @@ static bool has_any_mark(const struct db *db)
 }
 
 /* The first start writes all of these only after it has created the store. */
-static bool is_new(const char *dir, const struct db *db)
+bool inspect_is_empty(const char *dir)
 {
 	static const char *const names[] = { "state/CURRENT", "boots",   "words",
 					     "erasure",       "log.old", "aside" };
@@ -144,7 +144,7 @@ static bool is_new(const char *dir, const struct db *db)
 	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
 		if (!is_absent(dir, names[i]))
 			return false;
-	return !has_any_mark(db) && !has_entry(dir, "state", rocks_file_has_rows) &&
+	return !has_entry(dir, "state", rocks_file_has_rows) &&
 	       !has_entry(dir, "log", is_log_or_bulk_file) &&
 	       !has_entry(dir, "bulk", is_log_or_bulk_file) &&
 	       !has_entry(dir, ".", is_state_leftover);
@@ -386,7 +386,7 @@ static bool is_marks_header_damaged(const char *dir, unsigned partitions)
 static int inspect_parts(const char *dir, struct db *db, struct inspection *in, struct buf *why)
 {
 	in->has_bad_marks = is_marks_header_damaged(dir, db->identity.partitions);
-	if (!in->has_bad_marks && is_new(dir, db)) {
+	if (!in->has_bad_marks && !has_any_mark(db) && inspect_is_empty(dir)) {
 		in->verdict = STATE_NEW;
 		return OK;
 	}

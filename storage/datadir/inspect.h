@@ -45,4 +45,7 @@ int inspect_open_log(const char *dir, struct kv **ret, struct buf *why);
 int inspect_open_marks(const char *dir, unsigned partitions, struct marks **ret, struct buf *why);
 int inspect_open_state(const char *dir, size_t cache_bytes, struct kv **ret, struct buf *why);
 
+/* Returns true if the directory is missing, or has no store, log or bodies. */
+bool inspect_is_empty(const char *dir);
+
 #endif

@@ -202,7 +202,7 @@ def test_the_restore_of_an_empty_server_names_the_earlier_backup(site):
     restart(site, lambda: shutil.rmtree(site.server.data))
     next_second()
     site.ops("backup")
-    assert "--at '%s'" % good in site.ops("restore", "--to", site.server.path("empty"))[0]
+    assert good in site.ops("restore", "--to", site.server.path("empty"), code=1)[0]
     text, result = site.ops("restore", "--to", site.server.path("full"), "--at", good)
     assert result["bytes"] > LARGE and "another installation" not in text
 

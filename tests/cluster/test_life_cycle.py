@@ -3,6 +3,7 @@ import base64
 import http.client
 import json
 import os
+import shutil
 import signal
 import socket
 import uuid
@@ -311,3 +312,30 @@ def test_an_ingress_an_mta_and_plain_etcd_get_only_their_own_rights(pods):
     pods.set_host("postfix")
     wait_until(lambda: not is_admitted_as_mta("192.0.2.62"), step=0.2)
     pods.stop(0)
+
+
+@pytest.mark.ci
+def test_a_recorded_node_rejoins_empty_but_creates_no_empty_cluster(pods):
+    def start(*numbers, **more):
+        for n in numbers:
+            pods.start(n, installation_record=pods.folder / ("record-%d" % n), **more)
+    pods.start_etcd()
+    start(0, 1, 2)
+    pods.wait_whole(1, 2, 3)
+    pods.empty(2)
+    start(2)
+    pods.wait_whole(1, 2, 4)
+    assert (pods.folder / "record-2").read_text().endswith("node 4\nrole cluster\n")
+
+    pods.kill(0, 1, 2, "etcd")
+    for name in 0, 1, 2, "etcd":
+        shutil.rmtree(pods.volume(name))
+    pods.start_etcd()
+    start(0, 1, 2)
+    for n in range(3):
+        pods.wait_log(n, "--forget-installation")
+        pods.stop(n)
+        start(n, arguments=["--forget-installation"])
+        assert pods.processes[n].wait(120) == 0
+    start(0, 1, 2)
+    pods.wait_whole(1, 2, 3)

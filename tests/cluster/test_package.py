@@ -121,7 +121,11 @@ def test_two_commands_make_a_mail_server(make_site, package):
     errors = site.sh(1, "journalctl -q -o cat -p err -u tidemarkd")
     assert "odd" in errors and "level=info" not in errors and "<3>" not in errors
     site.sh(1, "mv tidemarkd.yaml /etc/tidemark && systemctl restart tidemarkd")
-    site.sh(1, "systemctl stop tidemarkd && mv /var/lib/tidemark /var/lib/tidemark.old && "
+    site.sh(1, "systemctl stop tidemarkd && mv /var/lib/tidemark /var/lib/tidemark.old")
+    site.sh(1, "systemctl start tidemarkd", fails=True)
+    assert "--forget-installation" in site.sh(1, "journalctl -q -o cat -p err -u tidemarkd")
+    assert "records an installation" in site.sh(1, "tidemark node init", fails=True)
+    site.sh(1, "systemctl stop tidemarkd && "
             "tidemark restore --to /var/lib/tidemark && systemctl start tidemarkd")
     c = site.connect(1)
     assert c.okay("SELECT INBOX").one("EXISTS").number == 1

@@ -136,6 +136,8 @@ def test_one_node_survives_an_upgrade_kills_and_the_loss_of_its_volume(one):
     one.tidemark("backup")
     one.kill("mail")
     one.engine.podman("volume", "rm", "one-node_data")
+    assert "records an installation" in one.shell(
+        "timeout 300 podman-compose run --rm --no-deps -T mail start-node 2>&1 || true")
     one.shell(from_manual("mail tidemark restore"))
     one.up("mail")
     one.check_mailbox()

@@ -209,6 +209,7 @@ class OneNodeRun(Run):
     def start(self):
         before = fingerprint(self.site.data)
         if start_or_refuse(self.site.server):
+            assert before, "the server starts with an empty directory"
             return
         log = self.site.server.log_tail()
         assert self.row.may_refuse, "the server refuses to start"
@@ -218,7 +219,8 @@ class OneNodeRun(Run):
         is_well_formed = self.damage in ("older", "cut_at_record")
         assert (self.site.data + "/state" if is_well_formed else path) in log, \
             "the refusal does not name the file"
-        run_tool("restore", "--from", self.site.vault, "--to", self.site.data)
+        if before:
+            run_tool("restore", "--from", self.site.vault, "--to", self.site.data)
         changed = set(changes(before, fingerprint(self.site.data))) - {"lock", "reserve"}
         assert not changed, "the refused start, or a restore over it, has changed %s" % changed
         replace(path, self.originals[path])

@@ -155,6 +155,7 @@ class Site:
 class OneNode(Site):
     def create(self):
         self.server = Server(extra="partitions: 2\n", env=ENVIRONMENT)
+        self.server.extra += "installation-record: %s\n" % self.server.path("installation")
         self.folder, self.data = self.server.folder, self.server.data
         self.admin, self.port = self.server.admin, self.server.ports["imap"]
         self.start()
@@ -233,7 +234,9 @@ class ThreeNodes(Site):
         command = self.place.nodes.command(binary(), node)
         with open(self.place.nodes.file(node, "log"), "ab") as log:
             self.children[node] = self.place.nodes.process(node).start(
-                command + self.cluster.env["TIDEMARK_ARGS"].split(), log, self.cluster.env)
+                command + self.cluster.env["TIDEMARK_ARGS"].split(), log,
+                {**self.cluster.env,
+                 "TIDEMARKD_INSTALLATION_RECORD": self.place.nodes.file(node, "installation")})
 
     def replace_node(self, node):
         """Takes a stopped node. Unlike ops/cluster, this does not wait for a balanced cluster."""

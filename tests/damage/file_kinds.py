@@ -60,6 +60,7 @@ GROWING = {"older": "The file only grows, so an older copy is a truncated one."}
 DIRECTORY = {"flipped": "The rows of its files flip bits."}
 EMPTY = dict.fromkeys(("truncated", "flipped", "older"), "The files are empty.")
 ON_STANDBY = "Only a standby has them; tests/blackbox/test_standby.py damages them."
+IN_RESTORE = "No server starts with it; see tests/blackbox/test_installation.py."
 TEMPORARY = {"older": "They are older copies of other directories."}
 BODY_FILE = {"flipped": damages.flipped_in_bodies}
 MANIFEST = {"length": damages.flipped_in_length, "cut_at_record": damages.truncated_at_record}
@@ -68,7 +69,10 @@ AS_ON_ONE_NODE = "The files hold no mail, and a cluster node uses them as a stan
 
 ROWS = [
     Row("everything", (".",), Cost.ROWS, overrides=DIRECTORY, is_replaced=True,
-        one_node="An empty directory is a new server, and an older one is a file system backup."),
+        one_node="The next row applies."),
+    Row("disk", (".",), Cost.ROWS, may_refuse=True, three_nodes="The previous row applies.",
+        overrides={**DIRECTORY, "older": "An older directory is a file system backup."}),
+    Row("unfinished", ("unfinished",), one_node=IN_RESTORE, three_nodes=IN_RESTORE),
     Row("node", ("node",), Cost.ROWS, may_refuse=True, is_replaced=True,
         overrides={"older": "The file changes only to prevent a downgrade.",
                    "partitions": damages.flipped_in_partitions}),
@@ -110,7 +114,7 @@ ROWS = [
 
     Row("progress", ("scrub", "copied", "erasure", "erasure-partitions")),
     Row("constants", ("state/IDENTITY", "state/OPTIONS-*", "words/IDENTITY", "words/OPTIONS-*",
-                      "secret", "admin-token", "lock", "reserve"),
+                      "secret", "admin-token", "lock", "reserve", "backup-directories"),
         overrides={"older": "An older copy has the same meaning."}),
     Row("optional", ("admin-tokens", "stores", "offsite", "self-signed.pem", "self-signed.key",
                      "smtp-logins"),

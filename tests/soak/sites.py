@@ -122,7 +122,9 @@ class Site(contextlib.ExitStack):
 
     def write_launcher(self):
         """Returns a program that starts the binary with the listeners of its node."""
-        lines = ["#!/bin/sh", 'case "$2" in']
+        lines = ["#!/bin/sh",
+                 'case "$2" in */node*/*.yaml) export TIDEMARKD_INSTALLATION_RECORD="$2.record" ;;',
+                 "esac", 'case "$2" in']
         for node in range(1, LAST_NODE + 1):
             host = "%s.%d" % (self.net.prefix, node) if self.net else self.host
             lines.append("*/node%d/*) export %s ;;" % (node, " ".join(
@@ -140,7 +142,8 @@ class Site(contextlib.ExitStack):
         self.standby = Standby(PARTITIONS, folder=self.new_folder("standby"))
         self.callback(self.standby.remove)
         self.standby.env.pop("TIDEMARK_STANDBY_MILLISECONDS")
-        self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold()})
+        self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold(),
+                                    "installation-record": self.standby.path("installation")})
         self.standby.write_config()
         os.chmod(self.standby.data, 0o700)
         self.standby.join(self.nodes()[0].admin, self.links).start()

@@ -303,8 +303,9 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "of "
 	       "{certificate: FILE, key: FILE}\n");
 	refuse("a: &x b\ndata: *x\n",
-	       "t.yaml:1:1: a: unknown option; allowed: data, hostname, loops, readers, "
-	       "partitions, encryption, search, log, memory, imap, imaps, pop3, pop3s, lmtp, mta, "
+	       "t.yaml:1:1: a: unknown option; allowed: data, installation-record, hostname, "
+	       "loops, readers, partitions, encryption, search, log, memory, imap, imaps, "
+	       "pop3, pop3s, lmtp, mta, "
 	       "sending, sieve, managesieve, jmap, push, about, rspamd, sharing, history, "
 	       "accounts, quota, quota-warnings, erasure, scrub, cold, "
 	       "admin, console, tls, auth, users, oauth, limits, proxy, cluster, standby\n"

@@ -116,6 +116,9 @@ class Configuration:
         lines = (line.partition("=") for line in said.splitlines())
         return next((value for name, _, value in lines if name == option), "")
 
+    def installation_record(self) -> str:
+        return self.value("installation-record") if self.has("installation[-_]record") else ""
+
     def listens(self, service: str, option: str = "listen") -> str:
         """HOST:PORT, the first one; empty if there is none."""
         found = re.match(r'\["([^"]*)"', self.value(service + "." + option))
@@ -123,11 +126,12 @@ class Configuration:
 
     # ---- what is written into it ----
 
-    def begin(self, data: str, keys: str = MTA_KEYS) -> None:
+    def begin(self, data: str, keys: str = MTA_KEYS, record: str = "") -> None:
         if not os.path.exists(self.path):
             mta = "%s, keys: %s}" % (MTA_LINE.removesuffix("}"), quoted(keys))
             self.replace(BEGIN % (quoted(data), connection_limit()) +
-                         "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, mta))
+                         "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, mta) +
+                         ("installation-record: %s\n" % quoted(record) if record else ""))
 
     def add(self, lines: str) -> None:
         text = self.text()

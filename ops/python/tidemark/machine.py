@@ -15,6 +15,8 @@ import os
 import pwd
 import shutil
 import subprocess
+import tempfile
+from contextlib import suppress
 from typing import Optional
 
 from tidemark import programs
@@ -51,6 +53,21 @@ def write(path: str, text: str, mode: int = 0o644, group: Optional[str] = None) 
     else:
         os.chmod(new, mode)
     os.replace(new, path)
+
+
+def write_for_server(data: str, name: str, text: str) -> None:
+    """Replaces a file in the data directory, without following the server's links as root."""
+    fd, new = tempfile.mkstemp(prefix=name + ".", dir=data)
+    try:
+        with open(fd, "w", encoding="utf-8") as f:
+            os.fchmod(fd, 0o644)
+            f.write(text)
+            f.flush()
+            os.fsync(fd)
+        os.replace(new, os.path.join(data, name))
+    finally:
+        with suppress(FileNotFoundError):
+            os.unlink(new)
 
 
 def install_program(source: str, target: str) -> None:
@@ -106,6 +123,7 @@ class Machine:
         self.tls = os.path.join(self.conf, "etcd")
         self.etcd_data = place("var/lib/tidemark-etcd")
         self.mta_keys = place("var/lib/tidemark-mta")
+        self.default_record = place("var/lib/tidemark-installation/record")
         self.units = place("etc/systemd/system")
         self.run, self.log = place("run"), place("var/log/tidemark")
         self.tokens = os.path.join(self.run, "tidemark-tokens")  # which admit other machines
@@ -130,6 +148,9 @@ class Machine:
 
     def has(self, name: str) -> bool:
         return os.path.exists(self.file(name))
+
+    def begin_configuration(self) -> None:
+        self.config.begin(self.data, self.mta_keys, self.default_record)
 
     # ---- what it is ----
 

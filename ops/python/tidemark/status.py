@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from typing import Any, Callable
 
 from tidemark import cluster_state, messages
+from tidemark.admin import Admin
+from tidemark.backup import abandoned
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, figures_of_all
 from tidemark.health_advice import Commands
@@ -70,11 +72,21 @@ class Look:
         found += undiagnosed(self.healths, self.cluster, self.commands)
         return list({t.what: t for t in found}.values())
 
+    @functools.cached_property
+    def abandoned_backups(self) -> list[Trouble]:
+        """No node can diagnose these, because only root reads the backup directory."""
+        found = {share.path: share for node, at in self.admins.items() if node in self.cluster.said
+                 for share in abandoned.find_abandoned(Admin(at, seconds=PROBES_SECONDS)) or []}
+        return [Trouble(abandoned.describe(share),
+                        "None, but they never expire, and may contain erased accounts.",
+                        abandoned.forget_command(share), soon=True) for share in found.values()]
+
     def add_figures(self) -> tuple[list[Trouble], dict[int, Figures]]:
         """For people: troubles, and metrics of the nodes that can be asked."""
         figures = figures_of_all(self.admins)
         return [*troubles_of(self.cluster, self.commands), *upgrade_of(self.cluster, self.commands),
-                *self.diagnosed(figures), *encryption_of(self.source.encryption())], figures
+                *self.diagnosed(figures), *self.abandoned_backups,
+                *encryption_of(self.source.encryption())], figures
 
     def add_diagnoses(self) -> None:
         """Makes the JSON report unhealthy for each problem that the text shows."""

@@ -5,6 +5,7 @@ import time
 from typing import Any
 
 from tidemark.admin import Admin, Refused
+from tidemark.backup.abandoned import find_abandoned, warn_of_abandoned
 from tidemark.messages import Trouble, print_json, say
 
 FIRST_POLL_SECONDS = 0.2
@@ -65,4 +66,10 @@ def erase(admin: Admin, page: str, name: str, earlier: bool) -> None:
     progress = wait_for_nodes(admin, start(admin, page, name, earlier))
     say("all accounts that were deleted before this command are erased from the nodes' files; "
         "earlier backups still contain them")
-    print_json({"name": name, "done": "erased", "nodes": [n["node"] for n in progress["nodes"]]})
+    abandoned = find_abandoned(admin)
+    warn_of_abandoned(abandoned)
+    if abandoned is None or len(progress["nodes"]) > 1 or "standby" in progress:
+        say("backups of replaced or reinstalled nodes never expire; to find all of them, run "
+            "`ops/status` as root on each machine")
+    print_json({"name": name, "done": "erased", "nodes": [n["node"] for n in progress["nodes"]],
+                **({"abandoned_backups": [s.path for s in abandoned]} if abandoned else {})})

@@ -6,6 +6,7 @@ import os
 import time
 
 from tidemark.backup import checksums, cold_stores
+from tidemark.backup.abandoned import forget
 from tidemark.backup.audit import is_audited, lack_text, missing_lines, outdated_partitions
 from tidemark.backup.commands import guarded
 from tidemark.backup.pace import Pace, done_by
@@ -14,6 +15,7 @@ from tidemark.backup.vault import Content, Share, Vault
 from tidemark.backup.words import counted, retention_of, size_text, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin
+from tidemark.migrate.usage import Usage
 from tidemark.messages import Trouble, command_of, complain, say
 from tidemark.progress import Progress
 from tidemark.terminal import clean
@@ -199,5 +201,11 @@ def verify_runs(share: Share, users: dict[str, dict[int, Content]],
 def run(options: Given) -> int:
     os.umask(0o077)
     vault = Vault(options.to)
+    if options.forget:
+        if options.check or retention_of(options.keep):
+            raise Usage("--forget excludes --check and --keep")
+        return forget(vault, Admin(options.admin), options.forget, options.force)
+    if options.force:
+        raise Usage("--force needs --forget")
     return check(vault) if options.check else save(vault, Admin(options.admin),
                                                    retention_of(options.keep))

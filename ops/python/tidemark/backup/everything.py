@@ -10,11 +10,9 @@ from __future__ import annotations
 import json
 import os
 import pwd
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from tidemark.admin import Json
@@ -22,15 +20,15 @@ from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
+from tidemark.backup.unfinished import clear, whole_or_nothing
 from tidemark.backup.unpack import (UNCHANGED, Wanted, configured, die_with_parent, offline, unpack,
                                     unpacked)
-from tidemark.backup.vault import Damaged, Run, Share, Vaults, sync_directory
+from tidemark.backup.vault import Damaged, Run, Share, Vaults
 from tidemark.backup.words import size_text, time_text
 from tidemark.messages import Trouble, command_of, say
 from tidemark.progress import Progress
 
 USER = "tidemark"  # the server's, where it is installed
-UNFINISHED = "unfinished"
 MARGIN = 1 << 20   # how far the server passes over UIDVALIDITYs after a restore (LOSS_MARGIN)
 COPIES = 3         # of each partition, if the cluster did not say
 
@@ -53,27 +51,6 @@ def give(path: str, owner: tuple[int, int]) -> None:
         os.chown(folder, *owner)
         for name in names:
             os.chown(os.path.join(folder, name), *owner)
-
-
-@contextmanager
-def whole_or_nothing(path: str) -> Iterator[str]:
-    """A place to work, whose files get to `path` when all are there and on the disk: no server can
-    start with a part of them, and who was broken off begins again."""
-    work = os.path.join(path, UNFINISHED)
-    if os.path.exists(path) and (not os.path.isdir(path)
-                                 or set(os.listdir(path)) - {UNFINISHED, "lost+found"}):
-        raise Trouble("%s exists and is not empty; rename it first, for example to %s.old"
-                      % (path, path.rstrip("/")))
-    shutil.rmtree(work, ignore_errors=True)
-    os.makedirs(work)
-    try:
-        yield work
-        os.sync()
-        for name in sorted(os.listdir(work), key=lambda name: name == "node"):
-            os.rename(os.path.join(work, name), os.path.join(path, name))
-    finally:
-        shutil.rmtree(work, ignore_errors=True)
-    sync_directory(path)
 
 
 def size_of(data: str) -> int:
@@ -120,25 +97,44 @@ def unseen(parts: list[Part]) -> str:
                      for node in sorted(away))
 
 
-def parts_at(vaults: Vaults, moment: float) -> list[Part]:
-    """Of the cluster that was backed up last, the newest first; of one node, if it had all."""
+def installations_of(parts: list[Part]) -> list[Part]:
+    """Returns the first part of each lineage."""
+    first: dict[str, Part] = {}
+    for part in parts:
+        first.setdefault(part.run.lineage, part)
+    return list(first.values())
+
+
+def choose_cluster(parts: list[Part], wanted: str, has_time: bool) -> Run:
+    """Returns the newest run of the cluster to restore. A reinstalled server, or one that started
+    without its disk, is another installation, and its empty backups are the newest."""
+    matching = installations_of([p for p in parts if p.run.cluster.startswith(wanted.lower())])
+    if len(matching) == 1 or (has_time and not wanted):
+        return matching[0].run
+    for part in installations_of(parts):
+        say("--cluster %s: the newest backup is from %s, and has %s (%s)" % (
+            part.run.cluster[:8], time_text(part.run.time), size_text(part.size), part.share.path))
+    if not matching:
+        raise Trouble("there is no backup of the cluster '%s'%s; choose one of those above"
+                      % (wanted, " from that time" * has_time))
+    raise Trouble("there are backups of several installations, and the newest may be of an empty, "
+                  "reinstalled server; choose one with --cluster")
+
+
+def parts_at(vaults: Vaults, moment: float, cluster: str) -> list[Part]:
+    """Returns the backups of one cluster, the newest first; of one node, if it had all."""
     parts = [Part(share, share.run(at)) for at, share in newest_before(vaults, moment)]
-    if parts[0].run.missing == 0:
-        return parts[:1]
-    return [part for part in parts if part.run.cluster == parts[0].run.cluster]
-
-
-def warn_of_other_clusters(vaults: Vaults, moment: float, cluster: str) -> None:
-    """Names the newest backup of each other cluster. A reinstalled server, or one that started
-    without its disk, has a new identity, and its empty backups are the newest."""
-    seen = {cluster}
-    for at, share in newest_before(vaults, moment):
-        part = Part(share, share.run(at))
-        if part.run.cluster not in seen:
-            seen.add(part.run.cluster)
-            say("warning: %s has an older backup (%s) of another installation, which is not used. "
-                "If that is the one you need, restore again with --at '%s'"
-                % (share.path, size_text(part.size), time_text(at)))
+    chosen = choose_cluster(parts, cluster, moment != float("inf"))
+    for part in installations_of(parts):
+        is_same = part.run.lineage == chosen.lineage
+        if part.run.cluster != chosen.cluster and (is_same or not cluster):
+            say("warning: %s has a backup (%s, %s) of %s, which is not used. If that is the one "
+                "you need, restore again with --cluster %s"
+                % (part.share.path, time_text(part.run.time), size_text(part.size),
+                   "a later state of this installation" if is_same else "another installation",
+                   part.run.cluster[:8]))
+    parts = [part for part in parts if part.run.cluster == chosen.cluster]
+    return parts[:1] if chosen.missing == 0 else parts
 
 
 # ---- one out of several ----
@@ -173,8 +169,7 @@ class Merging:
             raise Trouble("cannot restore: the backups of all nodes are damaged")
 
     def begin(self, part: Part, salvages: tuple[str, ...]) -> None:
-        shutil.rmtree(self.work)  # what a damaged one has left
-        os.mkdir(self.work)
+        clear(self.work)  # what a damaged one has left
         with part.share.locked(False):
             wanted = Wanted(part.share, part.run, self.moment, salvages=salvages)
             self.reached.append(unpack(wanted, self.work, False, self.program, self.progress.add))
@@ -266,9 +261,9 @@ def verify_cold_mail(program: str, path: str, run: Run) -> PackAudit:
     return packs
 
 
-def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool) -> int:
-    parts, path = parts_at(vaults, moment), os.path.abspath(path)
-    warn_of_other_clusters(vaults, moment, parts[0].run.cluster)
+def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool,
+                cluster: str) -> int:
+    parts, path = parts_at(vaults, moment, cluster), os.path.abspath(path)
     if parts[0].run.missing > 0:
         lost = unseen(parts)
         if lost and not incomplete:

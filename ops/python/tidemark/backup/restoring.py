@@ -221,6 +221,8 @@ def check_options(options: Given) -> None:
                     "a full restore")
     if options.heal and (options.to or options.into or options.flags):
         raise Usage("--heal changes nothing else, so it excludes --to, --into and --flags")
+    if options.cluster and not options.to:
+        raise Usage("--cluster needs --to")
     options.source = options.source or [PLACE]
 
 
@@ -235,6 +237,6 @@ def run(options: Given) -> int:
         say("searching the backups for the state at %s" % time_text(moment))
     if options.to:
         return restore_all(Vaults(options.source), moment, options.to, options.program,
-                           options.incomplete)
+                           options.incomplete, options.cluster or "")
     restoring = Restoring(options, moment)
     return restoring.heal_only() if options.heal else restoring.run()

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import BinaryIO
 
 from tidemark.backup import checksums, cold_stores
+from tidemark.backup.abandoned import record_directory
 from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
 from tidemark.backup.cold_faults import store_doubt
 from tidemark.backup.node import Copy, File, copy_of
@@ -194,6 +195,7 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
                       store_doubt(copy.admin) if cold_stores.FILE in run.files else "")
         save_audit(share, run.time, audit)
         share.add(run)
+        record_directory(os.path.dirname(copy.path), vault)
         # What is damaged now may be whole in the old ones.
         may_expire = keep and not copy.state.trouble and audit.names_all_losses()
         expiry = expire(share, keep) if may_expire else Expiry()

@@ -70,6 +70,11 @@ class Run:
     files: dict[str, Content]
     missing: int = 0  # partitions that the node did not have
 
+    @property
+    def lineage(self) -> str:
+        """Identifies the installation across restores (storage/base/cluster_lineage.h)."""
+        return "-".join(self.cluster.split("-")[-2:])
+
     def dump(self) -> str:
         return json.dumps({**vars(self), "files": {
             name: [c.file, c.stamp, c.pieces] for name, c in self.files.items()}})

@@ -12,6 +12,7 @@ import socket
 import subprocess
 import uuid
 
+from tidemark.backup.unfinished import UNFINISHED
 from tidemark.node.admission import files_of_cluster, make_tokens, print_tokens
 from tidemark.node.etcd_member import EtcdMember
 from tidemark.node.installing import install_all, install_service
@@ -41,6 +42,8 @@ def run(node: Node, said: Said) -> int:
         raise Usage("--zone applies only to a cluster and requires --advertise")
     if said.advertise:
         check_address(said.advertise)
+    if not said.from_data:
+        refuse_missing_data(node.machine)
     jmap.choose(node.machine.config, said)
     os.umask(0o022)
     say("installing the service")
@@ -51,6 +54,15 @@ def run(node: Node, said: Said) -> int:
     return 0
 
 
+def refuse_missing_data(machine: Machine) -> None:
+    """The server refuses too, but only after the machine has been reconfigured."""
+    record = machine.config.installation_record()
+    if os.path.lexists(record) and not machine.data_says("node"):
+        raise Trouble("%s has no node, but %s records an installation. Mount the disk, or restore "
+                      "a backup. To start without any mail, run `tidemarkd --config %s "
+                      "--forget-installation`" % (machine.data, record, machine.config.path))
+
+
 # ---- alone
 
 def begin_alone(node: Node, said: Said) -> None:
@@ -59,7 +71,7 @@ def begin_alone(node: Node, said: Said) -> None:
     if said.from_data:
         take_over(machine, said)
     if not os.path.exists(machine.config.path):
-        machine.config.begin(machine.data, machine.mta_keys)
+        machine.begin_configuration()
         if not machine.data_says("node") and said.partitions != PARTITIONS:
             machine.config.add("partitions: %d\n" % said.partitions)
         machine.config.add_domains(said.domains)
@@ -164,7 +176,7 @@ def make_identity(machine: Machine, partitions: int) -> int:
 
 def write_cluster_configuration(machine: Machine, said: Said, etcd: list[str]) -> None:
     """What the administrator has written stays."""
-    machine.config.begin(machine.data, machine.mta_keys)
+    machine.begin_configuration()
     machine.config.add_domains(said.domains)
     jmap.configure(machine.config, said)
     machine.config.add_cluster(said.advertise, etcd, said.zone)
@@ -183,6 +195,8 @@ def explain_cluster(tokens: list[str]) -> None:
 # ---- with data that are there already
 
 def refuse_running(folder: str) -> None:
+    if os.path.basename(folder) == UNFINISHED or os.path.exists(os.path.join(folder, UNFINISHED)):
+        raise Trouble("the restore into %s has not finished; repeat `ops/restore --to`" % folder)
     if not os.path.exists(os.path.join(folder, "node")):
         raise Trouble("%s is not the data directory of a node" % folder)
     with open(os.path.join(folder, "lock"), "a", encoding="ascii") as lock:

@@ -93,6 +93,7 @@ def install_service(services: Services) -> None:
     make_user("tidemark", "/var/lib/tidemark")
     make_folder(machine.conf, 0o755)
     make_folder(machine.data, 0o700, "tidemark")
+    make_folder(os.path.dirname(machine.default_record), 0o700, "tidemark")
     if not os.path.exists(machine.mta_keys):  # The operator gives it to rspamd's group.
         make_folder(machine.mta_keys, 0o2750, "tidemark")
     install_units(services)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+from contextlib import suppress
 
 from tidemark.machine import Machine
 from tidemark.messages import Trouble, say
@@ -44,6 +45,9 @@ def forget_cluster(services: Services, keep_configuration: bool = False,
         services.end("tidemark-members")
     services.end("tidemarkd")
     services.end("tidemark-etcd")
+    if not keep_configuration:  # Otherwise, the machine's next role updates the record.
+        with suppress(FileNotFoundError):
+            os.remove(machine.config.installation_record())
     remove(machine.file("cluster"))
     if not keep_data:
         put_data_aside(machine)

@@ -5,6 +5,7 @@ import functools
 
 from tidemark import status
 from tidemark.admin import Admin, Json
+from tidemark.backup.abandoned import find_abandoned, warn_of_abandoned
 from tidemark.encryption import local_encryption
 from tidemark.etcd import Silent
 from tidemark.messages import Trouble, complain
@@ -63,6 +64,8 @@ def run(node: Node, said: Said) -> int:
             lambda: processes(node), of=of,
             encryption=functools.cache(lambda: local_encryption(node.machine))))
     if node.machine.is_standby():
+        if not said.display.quiet:
+            warn_of_abandoned(find_abandoned(node.glance))
         return show_status(node.admin, said.display.quiet)
     if node.machine.is_alone():
         return show()

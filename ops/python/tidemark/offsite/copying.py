@@ -9,15 +9,14 @@ from __future__ import annotations
 
 import os
 import secrets
-import tempfile
 import time
-from contextlib import suppress
 
 from tidemark.admin import Admin, AdminError
 from tidemark.backup.audit import audit_of
 from tidemark.backup.vault import BAD, Run, Share, Vault, write_text
 from tidemark.backup.words import DAY_SECONDS, time_text
 from tidemark.machine import data_says, read
+from tidemark.machine import write_for_server
 from tidemark.messages import Trouble, complain, counted, print_json, say
 from tidemark.offsite.restic import Restic, Snapshot
 from tidemark.offsite.series import find_series
@@ -42,17 +41,7 @@ def data_directory(admin: Admin) -> str:
 def report_time(data: str, backup_time: int) -> None:
     """Records for the server the time of the newest complete backup that is off site."""
     try:
-        fd, new = tempfile.mkstemp(prefix=STATUS_FILE + ".", dir=data)
-        try:
-            with open(fd, "w", encoding="ascii") as f:
-                os.fchmod(fd, 0o644)
-                f.write("%d\n" % backup_time)
-                f.flush()
-                os.fsync(fd)
-            os.replace(new, os.path.join(data, STATUS_FILE))
-        finally:
-            with suppress(FileNotFoundError):
-                os.unlink(new)
+        write_for_server(data, STATUS_FILE, "%d\n" % backup_time)
     except OSError as e:
         say("warning: cannot record the time of the copy in %s: %s" % (data, e.strerror))
 

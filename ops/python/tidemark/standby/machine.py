@@ -66,7 +66,7 @@ def register(node: Node, said: Said) -> None:
     make_room(node)
     say("installing the service")
     (install_all if said.advertise else install_service)(node.services)
-    machine.config.begin(machine.data)
+    machine.begin_configuration()
     machine.config.add_domains(said.domains)
     jmap.configure(machine.config, said)
     make_folder(machine.data, 0o700, "tidemark")

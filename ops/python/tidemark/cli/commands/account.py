@@ -125,7 +125,8 @@ COMMAND = Command(
           not changed.""", (NAME,),
           (Option("--earlier", "", """NAME belongs to a new account; erase the deleted accounts
                   that had the name."""),),
-          'Prints {"name":..,"done":"erased","nodes":[ID,..]}.'),
+          """Prints {"name":..,"done":"erased","nodes":[ID,..]}, with "abandoned_backups":[DIR,..]
+          if this machine has backups of replaced or reinstalled nodes."""),
      Verb("kick", "end an account's sessions", "account.verbs:Account.kick",
           "Ends all sessions of the account, on all nodes. The user can log in again.", (NAME,),
           json=DONE % "kicked"),

@@ -1,4 +1,5 @@
 """The table of ops/backup."""
+from tidemark import options
 from tidemark.cli.common import ADMIN, BACKUP_DIRECTORY
 from tidemark.cli.table import Command, Option, Verb
 
@@ -25,11 +26,18 @@ COMMAND = Command(
                   default="0"),
            Option("--check", "", """Read all backups, and report damaged or missing files and
                   messages."""),
+           Option("--forget", "NODE", """Delete all backups of a replaced or reinstalled node,
+                  which never expire. NODE is its subdirectory in DIR, as `ops/status` names it.
+                  The server must be running.""", options.nonempty, yields=True),
+           Option("--force", "", """With --forget: delete them although DIR has no later complete
+                  backup of the same installation.""", yields=True),
            ADMIN),
           """The last line on stdout is JSON:
           {"time":..,"bytes":..,"new":..,"removed":..,"share":..,
           "damaged":[FILE,..],"complete":BOOLEAN,
           "missing":[{"account":..,"mailbox":..,"uid":..,"id":..},..]},
-          or with --check {"runs":..,"bytes":..,"problems":..}.""",
-          forms=("[--to DIR] [--keep DAYS] [option]...", "--check [--to DIR]")),), usage_exit=2,
+          or with --check {"runs":..,"bytes":..,"problems":..},
+          or with --forget {"share":..,"removed":..}.""",
+          forms=("[--to DIR] [--keep DAYS] [option]...", "--check [--to DIR]",
+                 "--forget NODE [--to DIR] [--force]")),), usage_exit=2,
     abbreviations=True)

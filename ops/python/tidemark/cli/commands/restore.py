@@ -39,6 +39,9 @@ COMMAND = Command(
                   in the original folders to their backed-up state. Without --into, nothing
                   else is changed."""),
            Option("--to", "DATA", "Restore the whole server into this new data directory."),
+           Option("--cluster", "ID", """With --to: use only the backups of this cluster or
+                  standalone server. Without --cluster or --at, the command lists the
+                  installations and stops if there are several.""", yields=True),
            Option("--incomplete", "", """With --to: continue even if the backups of some nodes
                   are missing. Accounts that only those nodes held are not restored."""),
            Option("--from", "DIR", """The directory that ops/backup wrote (default:
@@ -60,5 +63,6 @@ COMMAND = Command(
               "--list [--from DIR]",
               "ACCOUNT... [--folder NAME]... [--at TIME] [--into] [--flags] [option]...",
               "ACCOUNT... --heal [--folder NAME]... [--at TIME] [option]...",
-              "--to DATA [--at TIME] [--from DIR]... [--incomplete]")),), usage_exit=2,
+              "--to DATA [--at TIME] [--cluster ID] [--from DIR]... [--incomplete]")),),
+    usage_exit=2,
     empty="specify the accounts to restore, --to or --list", abbreviations=True)
