@@ -757,6 +757,22 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodeunencrypted
           procedure_url: file:///usr/share/doc/tidemark/docs/encryption.md#converting-a-cluster
 
+      # If most nodes agree, the median is their digest.
+      - alert: TidemarkOptionsDiffer
+        expr: >-
+          tidemark_option_digest != on (job, option) group_left ()
+          quantile by (job, option) (0.5, tidemark_option_digest)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.option }} differs between {{ $labels.instance }} and other nodes"
+          condition: The nodes disagree on a global Sieve script, or on an option that must be equal.
+          description: >-
+            Run `tidemark status` to see which nodes agree. Correct the others, and reload or
+            restart them.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkoptionsdiffer
+          procedure_url: file:///usr/share/doc/tidemark/docs/cluster.md#options-that-must-be-equal
+
       - alert: TidemarkPushFailing
         expr: >-
           sum by (job, instance)

@@ -32,6 +32,7 @@ struct heartbeat_peer {
 	_Atomic unsigned lane_report;                    /* its newest (lane_health.c) */
 	_Atomic enum lane_state lane_states[LANES];      /* from this node to it */
 	_Atomic uint64_t silent_since_ms;
+	_Atomic uint64_t sieve_ms;    /* when it last reported Sieve; 0: it has none */
 	_Atomic uint64_t promised_ms; /* until when we promised */
 	_Atomic uint64_t counted_ms;  /* HB4: of partitions that are not excepted */
 	_Atomic uint64_t *excepted;   /* per partition: counted_ms + 1, or 0: not excepted */
@@ -84,6 +85,8 @@ struct heartbeat {
 	int wake_fd;
 	pthread_t thread;
 	bool started;
+	uint64_t started_ms;
+	bool has_sieve;
 
 	/* Shared. */
 	struct inbox inbox;

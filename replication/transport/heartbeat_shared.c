@@ -342,6 +342,27 @@ bool heartbeat_peer_is_scarce(const struct heartbeat *h, node_id peer)
 	return p != NULL && (atomic_load(&p->full) || atomic_load(&p->scarce));
 }
 
+void heartbeat_announce_sieve(struct heartbeat *h)
+{
+	assert(!h->started);
+	h->has_sieve = true;
+}
+
+bool heartbeat_peer_has_sieve(const struct heartbeat *h)
+{
+	enum { LIVE_MILLISECONDS = 5000 }; /* outlasts a lost connection and its redial */
+	uint64_t now = clock_boot_ms();
+
+	for (size_t i = 0; i < HEARTBEAT_PLACES; i++) {
+		const struct heartbeat_peer *p = atomic_load(&h->peers[i]);
+		uint64_t heard_ms = p == NULL ? 0 : atomic_load(&p->sieve_ms);
+
+		if (heard_ms != 0 && now < heard_ms + LIVE_MILLISECONDS)
+			return true;
+	}
+	return false;
+}
+
 bool heartbeat_is_stopped(const struct heartbeat *h)
 {
 	return atomic_load(&h->stopped);

@@ -8,6 +8,7 @@
 
 enum { FLAG_STOPPED = 1, FLAG_LEAVING = 2, FLAG_FULL = 4, FLAG_SCARCE = 8 };
 enum { LANE_REPORT_SHIFT = 4, LANE_REPORT_MASK = (1 << HEARTBEAT_LANE_REPORT_BITS) - 1 };
+enum { FLAG_SIEVE = 1 << (LANE_REPORT_SHIFT + HEARTBEAT_LANE_REPORT_BITS) };
 enum { FLAG_ITEM_STOPPED = 1, FLAG_ITEM_GONE = 2 };
 
 /* ---- lists ---- */
@@ -59,7 +60,7 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 	uint64_t before = 0;
 	unsigned flags = (f->stopped ? FLAG_STOPPED : 0) | (f->leaving ? FLAG_LEAVING : 0) |
 			 (f->full ? FLAG_FULL : 0) | (f->scarce ? FLAG_SCARCE : 0) |
-			 f->lane_report << LANE_REPORT_SHIFT;
+			 f->lane_report << LANE_REPORT_SHIFT | (f->has_sieve ? FLAG_SIEVE : 0);
 
 	assert(f->lane_report <= LANE_REPORT_MASK);
 	buf_putc(out, (char)f->kind);
@@ -142,6 +143,7 @@ int heartbeat_frame_get(struct span in, struct heartbeat_frame *ret)
 	f.leaving = (flags & FLAG_LEAVING) != 0;
 	f.full = (flags & FLAG_FULL) != 0;
 	f.scarce = (flags & FLAG_SCARCE) != 0;
+	f.has_sieve = (flags & FLAG_SIEVE) != 0;
 	f.lane_report = flags >> LANE_REPORT_SHIFT & LANE_REPORT_MASK;
 	*ret = f;
 	return OK;

@@ -56,6 +56,7 @@ struct heartbeat_frame {
 	bool full;            /* the sender's disk is full, */
 	bool scarce;          /* ... or nearly */
 	unsigned lane_report; /* lane_health.c; in the flags, since FEATURE_LANE_PROBES */
+	bool has_sieve;       /* the sender runs Sieve scripts; older releases ignore the flag */
 	struct heartbeat_list list;
 	/* In a beat: the receiver's newest frame that came in each channel (link_proof.h). */
 	bool has_opened;                         /* else it is of an older version */

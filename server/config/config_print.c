@@ -4,6 +4,13 @@
 
 enum { EXAMPLE_WIDTH = 96 };
 
+static const char *const equality_texts[] = {
+	[EQUAL_NOTHING] = "",
+	[EQUAL_VALUE] = "Must be the same on all nodes.",
+	[EQUAL_PRESENCE] = "Must be set on all nodes or on none.",
+	[EQUAL_SCRIPTS] = "The scripts must be the same on all nodes.",
+};
+
 /* "auth" of "auth.iterations", and "cold.test" of "cold.test.round"; empty for a key at the top. */
 static struct span group_of(const struct option *o)
 {
@@ -48,6 +55,7 @@ static void put_option(struct buf *out, const struct option *o, struct span grou
 	struct buf facts = { 0 };
 
 	put_comment(out, indent, o->doc);
+	put_comment(out, indent, equality_texts[o->equal]);
 	buf_puts(&facts, "Allowed: ");
 	option_put_allowed(o, &facts);
 	buf_puts(&facts, o->required && o->reloadable ? ". Required. Applied on reload (SIGHUP)."

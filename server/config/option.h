@@ -25,6 +25,14 @@ enum option_type {
 	OPTION_STORES,       /* cold.stores and its count */
 };
 
+/* What all nodes of a cluster must agree on (config_digest.h). Never mark a secret. */
+enum option_equality {
+	EQUAL_NOTHING,
+	EQUAL_VALUE,
+	EQUAL_PRESENCE, /* whether it is set, because each node may have its own address */
+	EQUAL_SCRIPTS,  /* the contents of the Sieve scripts that it names */
+};
+
 /* Of names of hosts and zones. */
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
@@ -43,6 +51,7 @@ struct option {
 	 */
 	const char *(*flaw)(struct span text);
 	const char *allowed;
+	enum option_equality equal;
 	bool required; /* if `apart`: in its group, if that is there */
 	bool reloadable;
 	bool has_blanks;   /* STRINGS: a value may contain blanks, like a file or folder name */

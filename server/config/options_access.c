@@ -52,7 +52,7 @@ static const struct option rows[] = {
 		 "X-Forwarded-For and X-Forwarded-Proto. These headers are trusted only from this "
 		 "machine, proxy.ingress and limits.trusted." },
 	{ "console.require-second-factor", OPTION_SET, AT(console.second_factor_roles),
-	  .choices = role_choices, .preset = "[]", .reloadable = true,
+	  .choices = role_choices, .preset = "[]", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "The roles whose accounts must set up a second factor before they can use the web "
 		 "console. It applies once the cluster is finalized, and not to tokens." },
 	{ "console.session-time", OPTION_DURATION, AT(console.session_ms), .min = 1000,
@@ -92,11 +92,11 @@ static const struct option rows[] = {
 		 "the client with SCRAM. Existing accounts keep the number that their password was "
 		 "hashed with." },
 	{ "auth.min-password-length", OPTION_NUMBER, AT(auth.min_password_length), .min = 1,
-	  .max = 128, .preset = "1", .reloadable = true,
+	  .max = 128, .preset = "1", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Minimum number of characters in a new password. Existing passwords and imported "
 		 "hashes are not checked." },
 	{ "auth.reject-weak-passwords", OPTION_BOOL, AT(auth.reject_weak_passwords),
-	  .preset = "false", .reloadable = true,
+	  .preset = "false", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Reject a new password that is the account's name, or is among the first 65,000 "
 		 "guesses as zxcvbn estimates them. Existing passwords and imported hashes are not "
 		 "checked." },
@@ -109,11 +109,11 @@ static const struct option rows[] = {
 	{ "auth.failure-delay-max", OPTION_DURATION, AT(auth.failure_delay_max_ms), .max = 600000,
 	  .preset = "15s", .reloadable = true, .doc = "The longest delay after failed logins." },
 	{ "auth.administrators", OPTION_STRINGS, AT(auth.administrators), .max = CONFIG_LIST_MAX,
-	  .preset = "[]", .reloadable = true,
+	  .preset = "[]", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Accounts that can view and change the quotas of all other accounts by IMAP "
 		 "(GETQUOTA, SETQUOTA)." },
 	{ "auth.master-users", OPTION_STRINGS, AT(auth.masters), .max = CONFIG_LIST_MAX,
-	  .preset = "[]", .reloadable = true,
+	  .preset = "[]", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Accounts that can log in to all other accounts with their own password, for "
 		 "support and migration: as joe*support, or with joe as SASL authorization "
 		 "identity. Each such login is logged." },
@@ -233,7 +233,7 @@ static const struct option rows[] = {
 		 "user do not delay the others. Also list reverse proxies in front of JMAP and "
 		 "the web console here. This machine is always included." },
 	{ "limits.message-size", OPTION_SIZE, AT(limits.message_bytes), .min = 1024,
-	  .max = MESSAGE_MAX_BYTES, .preset = "64M",
+	  .max = MESSAGE_MAX_BYTES, .preset = "64M", .equal = EQUAL_VALUE,
 	  .doc = "Maximum size of a message, at most 1G." },
 	{ "limits.command-length", OPTION_SIZE, AT(limits.line_bytes),
 	  .min = SESSION_LINE_MAX_BYTES, .max = SESSION_LONG_LINE_MAX_BYTES, .preset = "64K",

@@ -47,17 +47,16 @@ static const struct option rows[] = {
 	  .example = "/etc/tidemark/etcd.key", .required = true, .apart = true,
 	  .doc = "Private key of this node's client certificate for etcd, in PEM." },
 	{ "cluster.etcd-plain-http", OPTION_BOOL, AT(cluster.etcd_plain_http), .preset = "false",
-	  .apart = true,
+	  .apart = true, .equal = EQUAL_VALUE,
 	  .doc = "Connect to etcd without TLS. cluster.etcd then has http:// URLs, and the three "
 		 "options above are omitted. Any host that can write to etcd can stop the cluster "
-		 "or make it lose mail, so restrict access to its network. Must be the same on all "
-		 "nodes." },
+		 "or make it lose mail, so restrict access to its network." },
 	{ "cluster.initial-peers", OPTION_STRINGS, AT(cluster.initial_peers),
 	  .max = CONFIG_LIST_MAX, .flaw = initial_peer_flaw, .allowed = "HOST or HOST:CONTROL-PORT",
-	  .example = "[mail-0.mail, mail-1.mail, mail-2.mail]", .apart = true,
+	  .example = "[mail-0.mail, mail-1.mail, mail-2.mail]", .apart = true, .equal = EQUAL_VALUE,
 	  .doc = "The nodes that found the cluster, each by its cluster.advertise. If set, a node "
 		 "with an empty data directory creates or joins the cluster when it starts, and "
-		 "replaces a silent node that has its address. Must be the same on all nodes." },
+		 "replaces a silent node that has its address." },
 	{ "cluster.key", OPTION_STRING, AT(cluster.key), .example = "/etc/tidemark/cluster.key",
 	  .required = true, .apart = true, .reloadable = true,
 	  .doc = "File with the cluster key, which encrypts the traffic between nodes: one or two "
@@ -86,14 +85,14 @@ static const struct option rows[] = {
 	  .max = UINT16_MAX, .preset = "7145", .apart = true,
 	  .doc = "Port for heartbeats between nodes." },
 	{ "cluster.min-insync", OPTION_NUMBER, AT(cluster.min_insync), .min = 1,
-	  .max = CLUSTER_COPIES_MAX, .preset = "2", .apart = true,
+	  .max = CLUSTER_COPIES_MAX, .preset = "2", .apart = true, .equal = EQUAL_VALUE,
 	  .doc = "Minimum number of nodes that must have a change on disk before it is answered "
 		 "OK. "
 		 "With fewer available, a partition is read-only." },
 	{ "cluster.copies", OPTION_NUMBER, AT(cluster.copies), .min = 1, .max = CLUSTER_COPIES_MAX,
-	  .preset = "3", .apart = true,
+	  .preset = "3", .apart = true, .equal = EQUAL_VALUE,
 	  .doc = "Replication factor: number of nodes that hold a copy of each partition, if the "
-		 "cluster has that many. Must be the same on all nodes." },
+		 "cluster has that many." },
 	{ "cluster.zone", OPTION_STRING, AT(cluster.zone), .max = NODE_ZONE_MAX_BYTES,
 	  .characters = LETTERS_AND_DIGITS "-._", .example = "rack-1", .apart = true,
 	  .doc = "Failure domain of this node, such as its rack or data center. Replicas are "
@@ -106,8 +105,9 @@ static const struct option rows[] = {
 		 "paused." },
 	{ "cluster.replace-after", OPTION_DURATION, AT(cluster.replace_after_ms), .min = 5000,
 	  .max = (uint64_t)30 * 24 * 3600 * 1000, .preset = "10m", .apart = true,
+	  .equal = EQUAL_VALUE,
 	  .doc = "Time after which an unreachable node is presumed dead and its partitions are "
-		 "re-replicated to other nodes. Must be the same on all nodes." },
+		 "re-replicated to other nodes." },
 	{ "cluster.snapshot-bandwidth", OPTION_SIZE, AT(cluster.snapshot_bytes), .min = 64 * 1024,
 	  .max = (uint64_t)1 << 40, .preset = "64M", .apart = true,
 	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes." },

@@ -41,13 +41,13 @@ static const struct option rows[] = {
 	  .doc = "Path of a Unix socket for LMTP, for an MTA on this machine. Any local process "
 		 "that can access the socket's directory can connect." },
 	{ "lmtp.recipients", OPTION_CHOICE, AT(delivery.recipients), .choices = recipient_choices,
-	  .preset = "any-domain",
+	  .preset = "any-domain", .equal = EQUAL_VALUE,
 	  .doc = "How recipients are matched to accounts. any-domain: mail for joe@example.org "
 		 "is delivered to the account joe@example.org if it exists, and otherwise to the "
 		 "account joe if lmtp.domains allows that; joe can then log in by either name. "
 		 "whole-address: to the account joe@example.org only." },
 	{ "lmtp.domains", OPTION_STRINGS, AT(delivery.domains), .max = CONFIG_LIST_MAX,
-	  .preset = "[]",
+	  .preset = "[]", .equal = EQUAL_VALUE,
 	  .doc = "With lmtp.recipients any-domain: the domains whose mail is delivered to accounts "
 		 "without a domain in their names, which can also log in with that address. An "
 		 "empty list means every domain that was not added with `tidemark domain`. In "
@@ -58,20 +58,19 @@ static const struct option rows[] = {
 		 "domain without its own. It may be an account, an alias or an outside address. "
 		 "Defaults to postmaster@localhost, which the MTA looks up in /etc/aliases." },
 	{ "lmtp.over-quota", OPTION_CHOICE, AT(delivery.over_quota), .choices = over_quota_choices,
-	  .preset = "refuse", .reloadable = true,
+	  .preset = "refuse", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
 		 "permanently (552 5.2.2), so that the sender gets a bounce. defer: reject it "
 		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
 	{ "lmtp.delimiter", OPTION_STRING, AT(delivery.delimiter), .max = 5, .preset = "\"+\"",
 	  .flaw = option_delimiter_flaw,
-	  .allowed = "one or more of the characters +-_=. or the word none",
+	  .allowed = "one or more of the characters +-_=. or the word none", .equal = EQUAL_VALUE,
 	  .doc = "The recipient delimiter, which separates the user from the detail in an address "
 		 "such as joe+lists@example.org. If you give several characters, the first one "
 		 "that occurs in an address applies. Sieve's subaddress extension uses the same "
-		 "delimiter. Use the same value on all nodes. An account whose name contains the "
-		 "delimiter takes precedence." },
+		 "delimiter. An account whose name contains the delimiter takes precedence." },
 	{ "lmtp.detail-folders", OPTION_BOOL, AT(delivery.detail_folders), .preset = "true",
-	  .reloadable = true,
+	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Whether mail for joe+lists@example.org is filed into joe's folder lists, if that "
 		 "folder exists. Any sender can then put mail into Sent or Drafts, so newly "
 		 "generated configurations disable this option." },
@@ -120,7 +119,7 @@ static const struct option rows[] = {
 		 "DKIM keys. If it is set, domains get DKIM keys automatically." },
 	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
 	  .example = "smtp://127.0.0.1:25", .flaw = option_relay_flaw,
-	  .allowed = "smtp://HOST[:PORT]",
+	  .allowed = "smtp://HOST[:PORT]", .equal = EQUAL_PRESENCE,
 	  .doc = "The SMTP server (relay) for outgoing mail: messages that users send by JMAP, "
 		 "Sieve redirects and vacation replies. The relay must accept mail from this "
 		 "machine without authentication. If no relay is set, JMAP does not offer sending, "
@@ -131,50 +130,51 @@ static const struct option rows[] = {
 	  .doc = "Timeout for submitting one message to the relay. A reverse proxy in front of "
 		 "JMAP needs a longer timeout than this." },
 	{ "sending.mails-per-hour", OPTION_NUMBER, AT(sending.hour_max), .max = 1000000,
-	  .preset = "500", .reloadable = true,
+	  .preset = "500", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Maximum number of recipients to which one account may send per hour, across all "
 		 "nodes: by JMAP and, with sending.limit-smtp, by SMTP. 0 means no limit. Forwards "
 		 "and Sieve scripts have a separate limit, sieve.mails-per-hour." },
 	{ "sending.mails-per-day", OPTION_NUMBER, AT(sending.day_max), .max = 10000000,
-	  .preset = "3000", .reloadable = true,
+	  .preset = "3000", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Like sending.mails-per-hour, but per 24 hours." },
 	{ "sending.domain-mails-per-hour", OPTION_NUMBER, AT(sending.domain_hour_max),
-	  .max = 100000000, .preset = "0", .reloadable = true,
+	  .max = 100000000, .preset = "0", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Like sending.mails-per-hour, but shared by all accounts of one domain. With "
 		 "sending.limit-smtp, its aliases may forward to as many outside recipients." },
 	{ "sending.domain-mails-per-day", OPTION_NUMBER, AT(sending.domain_day_max),
-	  .max = 1000000000, .preset = "0", .reloadable = true,
+	  .max = 1000000000, .preset = "0", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Like sending.domain-mails-per-hour, but per 24 hours." },
 	{ "sending.limit-smtp", OPTION_BOOL, AT(sending.limits_smtp), .preset = "false",
-	  .reloadable = true,
+	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Count the recipients that users submit to the MTA, through mta.policy, and defer "
 		 "those beyond the sending limits." },
 	{ "sending.counter-timeout", OPTION_DURATION, AT(sending.counter_timeout_ms), .min = 100,
 	  .max = 60000, .preset = "2s", .reloadable = true,
 	  .doc = "How long a submission waits for the counters of the sending limits. After this "
 		 "time, it passes unchecked." },
-	{ "sieve.enabled", OPTION_BOOL, AT(sieve.enabled), .preset = "false",
+	{ "sieve.enabled", OPTION_BOOL, AT(sieve.enabled), .preset = "false", .equal = EQUAL_VALUE,
 	  .doc = "Filter incoming mail with Sieve scripts: the global scripts in sieve.before and "
 		 "sieve.after, and the account's active script. Requires the package "
 		 "dovecot-sieve." },
 	{ "sieve.before", OPTION_STRINGS, AT(sieve.before), .max = CONFIG_LIST_MAX, .prefix = "/",
-	  .has_blanks = true, .preset = "[]", .reloadable = true,
+	  .has_blanks = true, .preset = "[]", .reloadable = true, .equal = EQUAL_SCRIPTS,
 	  .doc = "Files with global scripts that run for every message, in this order, before the "
 		 "account's script. If a script files, discards or rejects a message, later "
 		 "scripts do not run." },
 	{ "sieve.after", OPTION_STRINGS, AT(sieve.after), .max = CONFIG_LIST_MAX, .prefix = "/",
-	  .has_blanks = true, .preset = "[]", .reloadable = true,
+	  .has_blanks = true, .preset = "[]", .reloadable = true, .equal = EQUAL_SCRIPTS,
 	  .doc = "Files with global scripts that run after the account's script, for messages that "
 		 "would still be kept in INBOX." },
 	{ "sieve.mails-per-hour", OPTION_NUMBER, AT(sieve.hour_max), .max = 1000000,
-	  .preset = "500",
+	  .preset = "500", .equal = EQUAL_VALUE,
 	  .doc = "Maximum number of messages that the Sieve scripts of one account may send per "
 		 "hour, across all nodes: redirects, replies and notifications. Each recipient "
 		 "counts as one message. Over the limit, redirected messages stay in INBOX, and "
 		 "replies and notifications are not sent. 0 means no limit. Redirects by global "
 		 "scripts are not counted." },
 	{ "sieve.mails-per-day", OPTION_NUMBER, AT(sieve.day_max), .max = 10000000,
-	  .preset = "3000", .doc = "Like sieve.mails-per-hour, but per 24 hours." },
+	  .preset = "3000", .equal = EQUAL_VALUE,
+	  .doc = "Like sieve.mails-per-hour, but per 24 hours." },
 	{ "sieve.timeout", OPTION_DURATION, AT(sieve.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
 	  .doc = "CPU time that Sieve scripts may use for one message. Scripts that take longer "
@@ -183,16 +183,16 @@ static const struct option rows[] = {
 		 "per message." },
 	{ "sieve.spam-header", OPTION_STRING, AT(sieve.spam_header), .max = 100,
 	  .example = "X-Spam-Score", .flaw = option_field_flaw,
-	  .allowed = "the name of a header field",
+	  .allowed = "the name of a header field", .equal = EQUAL_VALUE,
 	  .doc = "The header field in which your spam filter reports a message's spam score: a "
 		 "number or, if the field's name contains \"Level\", a row of stars. Setting this "
 		 "option enables the Sieve test spamtest (RFC 5235)." },
 	{ "sieve.spam-score", OPTION_NUMBER, AT(sieve.spam_score), .min = 1, .max = 1000,
-	  .preset = "15",
+	  .preset = "15", .equal = EQUAL_VALUE,
 	  .doc = "The score, or number of stars, that means certain spam. spamtest maps this score "
 		 "to 10." },
 	{ "sieve.vacation-sender", OPTION_CHOICE, AT(sieve.vacation_sender),
-	  .choices = vacation_choices, .preset = "empty", .reloadable = true,
+	  .choices = vacation_choices, .preset = "empty", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "The envelope sender of vacation replies. empty: <>, which prevents mail loops. "
 		 "account: the account's address, for relays and recipients that refuse mail "
 		 "from <>; the account then receives the bounces." },
@@ -220,11 +220,10 @@ static const struct option rows[] = {
 		 "Uploads are then answered with HTTP status 200 instead of 201, and a few "
 		 "nonstandard property names are accepted. Newly generated configurations enable "
 		 "this option." },
-	{ "push.enabled", OPTION_BOOL, AT(push.enabled), .preset = "false",
+	{ "push.enabled", OPTION_BOOL, AT(push.enabled), .preset = "false", .equal = EQUAL_VALUE,
 	  .doc = "Let JMAP clients register a URL to which changes are sent (web push). The node "
-		 "then opens HTTPS connections to push services. Set it on all nodes, including "
-		 "those that do not serve JMAP. Newly generated configurations with JMAP enable "
-		 "this option." },
+		 "then opens HTTPS connections to push services. It also applies to nodes that do "
+		 "not serve JMAP. Newly generated configurations with JMAP enable this option." },
 	{ "push.contact", OPTION_STRING, AT(push.contact), .max = 255, .flaw = option_contact_flaw,
 	  .example = "mailto:postmaster@example.org",
 	  .allowed = "mailto:ADDRESS or https://HOST/PATH", .reloadable = true,
@@ -243,7 +242,7 @@ static const struct option rows[] = {
 	  .doc = "A file with the CA certificates for push services, in PEM. Replaces the "
 		 "system's." },
 	{ "push.key-version", OPTION_NUMBER, AT(push.key_version), .min = 1, .max = 1000000,
-	  .preset = "1", .reloadable = true,
+	  .preset = "1", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Increase this number on all nodes to replace the cluster's VAPID key. That ends "
 		 "all push subscriptions, and clients have to subscribe again." },
 	{ "push.resume-restored", OPTION_BOOL, AT(push.resume_restored), .preset = "false",
@@ -265,10 +264,10 @@ static const struct option rows[] = {
 		 "and `tidemark domain dns`. Defaults to the option hostname." },
 	{ "rspamd.url", OPTION_STRING, AT(rspamd.url), .max = URL_BYTES,
 	  .example = "http://127.0.0.1:11334", .flaw = option_base_url_flaw,
-	  .allowed = "http[s]://HOST[:PORT][/PATH]",
+	  .allowed = "http[s]://HOST[:PORT][/PATH]", .equal = EQUAL_PRESENCE,
 	  .doc = "URL of rspamd's controller. If set, rspamd learns the messages that users move "
 		 "or copy into their Junk folder as spam, and those that they take out of it, "
-		 "except to Trash, as ham. Set it on all nodes." },
+		 "except to Trash, as ham." },
 	{ "rspamd.password-file", OPTION_STRING, AT(rspamd.password_file),
 	  .example = "/etc/tidemark/rspamd.password",
 	  .doc = "A file whose first line is the controller's password (enable_password). By "

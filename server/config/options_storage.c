@@ -5,15 +5,15 @@
 static const struct option rows[] = {
 	{ "erasure.deadline", OPTION_DURATION, AT(erasure.deadline_ms),
 	  .max = UINT64_C(3650) * 86400000, .preset = "30d", .reloadable = true,
+	  .equal = EQUAL_VALUE,
 	  .doc = "Time after which a deleted account is in no file of this node and in no new "
 		 "backup. The node starts to rewrite its files after half of this time. At least "
-		 "1d; with 0, only `tidemark account erase` erases data. Use the same value on all "
-		 "nodes." },
+		 "1d; with 0, only `tidemark account erase` erases data." },
 	{ "erasure.messages", OPTION_BOOL, AT(erasure.messages), .preset = "false",
-	  .reloadable = true,
+	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Whether erasure.deadline also applies to expunged messages. If true, the node "
 		 "rewrites its files about four times per deadline, and keeps the account history "
-		 "for at most a quarter of the deadline. Use the same value on all nodes." },
+		 "for at most a quarter of the deadline." },
 	{ "erasure.rate", OPTION_SIZE, AT(erasure.bytes_per_second), .min = 1024,
 	  .max = (uint64_t)1 << 40, .preset = "32M", .reloadable = true,
 	  .doc = "Average number of bytes per second that an erasure pass writes." },
@@ -32,24 +32,24 @@ static const struct option rows[] = {
 	{ "cold.stores", OPTION_STORES, AT(cold.stores), .reloadable = true,
 	  .example = "{main: {url: \"https://s3.example.org/mail\", credentials: "
 		     "/etc/tidemark/main.s3}}",
+	  .equal = EQUAL_VALUE,
 	  .doc = "Object stores for the bodies of old messages, by name. A store's name must never "
 		 "change. `url` is https://HOST/BUCKET, or file:/DIRECTORY for a directory that "
-		 "all "
-		 "nodes share and that contains a file named tidemark-store. S3 needs "
+		 "all nodes share and that contains a file named tidemark-store. S3 needs "
 		 "`credentials`, a file with the access key, the secret key and optionally a line "
-		 "`proxy = http://HOST:PORT`. `region` defaults "
-		 "to us-east-1, and `ca` replaces the system's certificate authorities. `drain: "
-		 "true` moves all mail out of the store. Use the same stores on all nodes." },
+		 "`proxy = http://HOST:PORT`. `region` defaults to us-east-1, and `ca` replaces "
+		 "the system's certificate authorities. `drain: true` moves all mail out of the "
+		 "store." },
 	{ "cold.write", OPTION_STRING, AT(cold.write), .example = "main", .reloadable = true,
 	  .doc = "The store that receives new packs. By default, the only store that does not "
 		 "drain." },
 	{ "cold.after", OPTION_DURATION, AT(cold.after_ms), .max = UINT64_C(36500) * 86400000,
-	  .preset = "90d", .reloadable = true,
+	  .preset = "90d", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Age of a message, by its INTERNALDATE, after which its body moves to the "
 		 "store." },
 	{ "cold.keep", OPTION_DURATION, AT(cold.keep_ms), .min = 86400000,
 	  .max = UINT64_C(3650) * 86400000, .zero_word = "forever", .preset = "30d",
-	  .reloadable = true,
+	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Time for which a pack stays in the store after its last message was deleted, in "
 		 "whole days. A backup remains fully readable for three days less." },
 	{ "cold.read-only", OPTION_BOOL, AT(cold.read_only), .preset = "false", .reloadable = true,

@@ -37,6 +37,7 @@ enum session_state { COMMAND, IN_DATA, IN_CHUNK };
 struct rcpt_lookup {
 	struct buf address; /* of a bound address: the original one */
 	bool is_bound;
+	bool lacks_sieve;          /* unlike another node, so accounts with filters are deferred */
 	struct buf local, domain;  /* as in the command, without quotes */
 	struct buf original;       /* from a bound address, or from ORCPT */
 	char *name;                /* the address as an account name, for the activity; or NULL */

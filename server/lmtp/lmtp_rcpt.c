@@ -34,9 +34,14 @@ void lmtp_lookup_free(struct rcpt_lookup *l)
 	*l = (struct rcpt_lookup){ 0 };
 }
 
-static bool sends_replies(struct lmtp_session *s)
+static bool reads_scripts(struct lmtp_session *s)
 {
-	return lmtp_of(s)->filters.sieve != NULL && lmtp_of(s)->filters.relay != NULL;
+	return s->lookup.lacks_sieve || lmtp_of(s)->filters.sieve != NULL;
+}
+
+static bool reads_replies(struct lmtp_session *s)
+{
+	return s->lookup.lacks_sieve || (reads_scripts(s) && lmtp_of(s)->filters.relay != NULL);
 }
 
 /* Returns the annotations with which an account sends mail without a script, or NULL. */
@@ -45,7 +50,7 @@ static const char *const *sending_entries(struct lmtp_session *s)
 	/* Older leaders read only the last one, and know no forwarding. */
 	static const char *const entries[] = { ENTRY_FORWARDING, ENTRY_AWAY, NULL };
 
-	return sends_replies(s) ? entries : NULL;
+	return reads_replies(s) ? entries : NULL;
 }
 
 /* ---- the reply ---- */
@@ -99,6 +104,19 @@ static struct lmtp_recipient *next_with_scripts(const struct lmtp_session *s)
 	return s->recipients[g_array_index(waiting, size_t, waiting->len - 1)];
 }
 
+/* Refuses the whole address, so that a retry gives no other target of an alias a second copy. */
+static void defer_without_sieve(struct lmtp_session *s, const struct lmtp_recipient *r)
+{
+	static const char why[] = "the account needs Sieve, but a node lacks sieve.enabled";
+
+	activity_note(front_options(s->dialog.client.front)->activity,
+		      span_str(lmtp_recipient_account(r)),
+		      &(struct activity_event){ .kind = ACTIVITY_FILTER,
+						.what = "deferred",
+						.detail = span_str(why) });
+	refuse(s, "451 4.3.5", "Sieve is not enabled on this node, try again later", NULL, why);
+}
+
 static void read_scripts(struct lmtp_session *s);
 
 static void on_script(void *data, const struct scripts_result *r)
@@ -115,6 +133,8 @@ static void on_script(void *data, const struct scripts_result *r)
 	if (r->outcome != TM__OUTCOME__DONE) {
 		refuse(s, "451 4.3.0", "temporary lookup failure, try again later",
 		       "recipient-deferred", "the account's partition is unavailable");
+	} else if (s->lookup.lacks_sieve && bytes > 0) {
+		defer_without_sieve(s, recipient);
 	} else if (s->script_bytes > SCRIPTS_MAX_BYTES) {
 		refuse(s, "452 4.5.3", "too many recipients", NULL,
 		       "too many recipients with scripts");
@@ -136,7 +156,7 @@ static void read_scripts(struct lmtp_session *s)
 	}
 	const struct scripts_wish wish = { .verb = SCRIPTS_GET_ACTIVE,
 					   .account = lmtp_recipient_account(next_with_scripts(s)),
-					   .with_away = sends_replies(s) };
+					   .with_away = reads_replies(s) };
 
 	s->scripts = scripts_ask(s->dialog.client.front, &wish, on_script, s);
 }
@@ -194,7 +214,7 @@ static void add_recipient(struct lmtp_session *s, const struct resolved_account 
 	lmtp_recipient_set_bound(r, l->is_bound);
 	lmtp_recipient_set_names(r, style);
 	lmtp_recipient_set_original(r, buf_span(&l->original));
-	if (a->has_entry && !a->is_full && lmtp_of(s)->filters.sieve != NULL)
+	if (a->has_entry && !a->is_full && reads_scripts(s))
 		g_array_append_val(l->with_scripts, s->recipient_count);
 	if (s->recipient_count == s->recipient_capacity) {
 		size_t capacity = s->recipient_capacity == 0 ? 4 : 2 * s->recipient_capacity;
@@ -280,7 +300,7 @@ static void start_resolver(struct dialog *d)
 		.domain = buf_span(&l->domain),
 		.room_for = s->size,
 		.is_queued = is_queued(s),
-		.entry = lmtp_of(s)->filters.sieve != NULL ? SCRIPT_LIST_ENTRY : NULL,
+		.entry = reads_scripts(s) ? SCRIPT_LIST_ENTRY : NULL,
 		.or_entries = sending_entries(s),
 	};
 	uint64_t outer = front_set_command(d->client.front, ROUTER_IMPATIENT_COMMAND);
@@ -308,8 +328,11 @@ static struct loop *loop_for_recipient(const struct lmtp_session *s)
 static void look_up(struct lmtp_session *s, const struct lmtp_command *c)
 {
 	struct rcpt_lookup *l = &s->lookup;
+	const struct lmtp_filters *f = &lmtp_of(s)->filters;
 	struct bound_address bound;
 
+	l->lacks_sieve =
+		f->sieve == NULL && f->peer_has_sieve != NULL && f->peer_has_sieve(f->server);
 	lmtp_put_local(&l->local, &c->address);
 	buf_put_span(&l->domain, c->address.domain);
 	l->is_bound = bound_address_parse(buf_span(&l->local), c->address.domain,

@@ -324,7 +324,9 @@ static void open_services(struct server *s)
 			     .data = s->config.data,
 			     .hostname = s->config.hostname,
 			     .hour_max = s->config.sieve.hour_max,
-			     .day_max = s->config.sieve.day_max },
+			     .day_max = s->config.sieve.day_max,
+			     .peer_has_sieve = server_peer_has_sieve,
+			     .server = s },
 		.metrics = s->metrics,
 	};
 
@@ -396,6 +398,7 @@ static int open_all(struct server *s)
 		rc = server_open_keys(s);
 	if (rc != OK)
 		return rc;
+	server_publish_options(s);
 	process_metrics_register(s->metrics);
 	encryption_metrics_register(s->metrics, &s->config);
 	certificate_metrics_register(s->metrics, s->tls, &s->config);

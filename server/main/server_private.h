@@ -147,6 +147,13 @@ int server_open_relay(struct server *s);
 /* Those that `c` names; `why` has what is wrong with them. */
 int server_read_scripts(struct server *s, const struct config *c, struct buf *why);
 
+/* ---- server_agreement.c ---- */
+
+/* Publishes the digests of the options, and whether this node has Sieve. Before the node starts. */
+void server_publish_options(struct server *s);
+/* Implements lmtp_filters.peer_has_sieve. Thread: any. */
+bool server_peer_has_sieve(void *server);
+
 /* ---- server_notices.c ---- */
 
 /* Returns 0 or an error, which it has logged. */

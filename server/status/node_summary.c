@@ -48,6 +48,7 @@ static const struct summed_metric {
 	{ "tidemark_log_fsync_seconds_bucket", NULL },
 	{ "tidemark_min_insync", NULL },
 	{ "tidemark_offsite_time_seconds", NULL },
+	{ "tidemark_option_digest", "option" },
 	{ "tidemark_partitions_damaged", NULL },
 	{ "tidemark_partitions_led", NULL },
 	{ "tidemark_partitions_short_of_copies", NULL },

@@ -54,6 +54,11 @@ def builds(*names):
             for at in enumerate(names)}
 
 
+def digests(**options):
+    return {'tidemark_option_digest{job="tidemark",instance="%d",option="%s"}' % (node, option):
+            "%sx600" % value for option in options for node, value in enumerate(options[option])}
+
+
 # Alert -> what makes it ring, then cases that do not; one value a minute for ten hours.
 CASES = {
     "NodeDown": ({"up" + A: "0x600"}, {"up" + A: "1x600", 'up{job="other"}': "0x600"}),
@@ -168,6 +173,8 @@ CASES = {
                          "tidemark_disk_encrypted" + B: "1x600"},
                         {"tidemark_disk_encrypted" + A: "0x600",
                          "tidemark_disk_encrypted" + B: "0x600"}),
+    "OptionsDiffer": (digests(a=[7, 7, 9], b=[1, 1, 1]), digests(a=[7, 7, 7], b=[2**48 - 1] * 2),
+                      digests(a=[7, 7, "7x590 9"])),
     "PushFailing": (counters("tidemark_push_requests_total", "outcome", accepted=1, failed=9),
                     counters("tidemark_push_requests_total", "outcome", accepted=90, failed=9),
                     counters("tidemark_push_requests_total", "outcome", accepted=0, failed=1)),

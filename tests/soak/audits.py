@@ -4,11 +4,13 @@ To add an audit, write its method and list it in AUDITS.
 """
 import base64
 import contextlib
+import re
 import shutil
 import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import sessions
 from lib import erasure
@@ -18,7 +20,7 @@ from model import FLAGS, FOLDERS, SHARED, TOPICS, Place, Sighting, script, token
 from tally import Wrong, require
 
 AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing", "domains",
-          "push", "importing", "backup", "standby", "scrub", "store", "retention")
+          "push", "importing", "backup", "standby", "scrub", "store", "retention", "options")
 # These count the evidence that a background job has done something.
 JOBS = {"job index": "tidemark_search_index_messages", "job scrub": "tidemark_scrub_read_bytes",
         "job packing": "tidemark_cold_bytes"}
@@ -96,6 +98,26 @@ class Audits:
             return [p["what"] for p in report["problems"] if p["severity"] == "problem"]
         self.site.cluster.wait_healthy(LIMIT)
         eventually(problems)
+
+    def options(self):
+        """The nodes agree after all their restarts and replacements, and notice a difference."""
+        def differences():
+            report = self.node().admin.checked("GET", "/cluster/health")
+            return [p["what"] for p in report["problems"] if p["check"] == "options"]
+
+        def reload(text):
+            path.write_text(text)
+            self.site.cluster.signal(odd, signal.SIGHUP)
+        odd = self.node().id
+        path = Path(self.site.cluster.dir, "node%d" % odd, "tidemarkd.yaml")
+        original = path.read_text()
+        reload(original + "quota-warnings: {percent: [100]}\n")
+        try:
+            warning = re.compile(r"quota-warnings.percent differs: .* node %d\b" % odd)
+            eventually(lambda: not any(map(warning.match, differences())) and "no warning")
+        finally:
+            reload(original)
+        eventually(differences)
 
     def scrub(self):
         def reports():

@@ -140,6 +140,46 @@ START_TEST(a_lower_min_insync_causes_a_warning)
 }
 END_TEST
 
+/* The digests of three nodes. An older release has none. */
+static const struct {
+	const char *digests[3], *warning;
+} disagreements[] = {
+	{ { "{\"a\":1}", "{\"a\":1}", "" }, NULL },
+	{ { "{\"a\":1}", "{\"a\":1,\"b\":2}", "{\"a\":1}" }, NULL },
+	{ { "", "{\"a\":1}", "{\"a\":2}" },
+	  "a differs: one value on node 2; another on node 3; unknown on node 1" },
+	{ { "{\"a\":1,\"b\":5}", "{\"a\":2,\"b\":4}", "{\"a\":1,\"b\":5}" },
+	  "a, b differ: one value on nodes 1, 3; another on node 2" },
+	{ { "{\"a\":1}", "{\"a\":2}", "{\"a\":3}" },
+	  "a differs: one value on node 1; another on node 2; another on node 3" },
+};
+
+START_TEST(differing_options_cause_a_warning)
+{
+	json_t *cluster = json_pack("{s:i}", "node", 1), *reports = json_array();
+	const struct health h = {
+		.cluster = cluster,
+		.reports = reports,
+		.nodes = json_pack("[{s:i}, {s:i}, {s:i}]", "id", 1, "id", 2, "id", 3),
+		.problems = json_array(),
+	};
+
+	for (int i = 2; i >= 0; i--)
+		(void)json_array_append_new(
+			reports, json_pack("{s:i, s:{s:{s:o*}}}", "node", i + 1, "summary",
+					   "metrics", "tidemark_option_digest",
+					   json_loads(disagreements[_i].digests[i], 0, NULL)));
+	ck_assert(health_check(&h));
+	ck_assert_uint_eq(json_array_size(h.problems), disagreements[_i].warning != NULL);
+	ck_assert_pstr_eq(json_string_value(json_object_get(json_array_get(h.problems, 0), "what")),
+			  disagreements[_i].warning);
+	json_decref(h.problems);
+	json_decref(h.nodes);
+	json_decref(reports);
+	json_decref(cluster);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("health");
@@ -152,6 +192,8 @@ int main(void)
 			    (int)G_N_ELEMENTS(measurements));
 	tcase_add_loop_test(all, a_lower_min_insync_causes_a_warning, 0,
 			    (int)G_N_ELEMENTS(min_insyncs));
+	tcase_add_loop_test(all, differing_options_cause_a_warning, 0,
+			    (int)G_N_ELEMENTS(disagreements));
 	suite_add_tcase(s, all);
 	SRunner *r = srunner_create(s);
 

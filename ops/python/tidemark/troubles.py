@@ -171,7 +171,7 @@ def reported_problems(healths: dict[int, Json], cluster: Cluster) -> list[Json]:
     shown = {p["what"] for p in cluster.relayed_problems()}
     found = {p["what"]: p for node, health in sorted(healths.items()) for p in health["problems"]
              if p["check"] not in OUTSIDE_CHECKS and p["what"] not in shown
-             and node_in(p["what"]) not in healths.keys() - {node}}
+             and (p["check"] == "options" or node_in(p["what"]) not in healths.keys() - {node})}
     return list(found.values())
 
 

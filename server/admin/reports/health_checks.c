@@ -2,6 +2,7 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/health_advice.h"
+#include "server/admin/reports/health_options.h"
 #include "server/admin/reports/health_probes.h"
 #include "server/admin/reports/health_standby.h"
 #include "storage/base/clock.h"
@@ -491,6 +492,7 @@ bool health_check(const struct health *h)
 	health_check_commits(h);
 	check_etcd_members(h);
 	health_check_unknown(h);
+	health_check_options(h);
 	health_check_standby(h);
 	json_array_foreach (h->nodes, i, one) {
 		json_int_t id = admin_json_number(one, "id");
