@@ -642,6 +642,19 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarketcdshortofmembers
           procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#recovering-etcd
 
+      - alert: TidemarkDoubleTakeover
+        expr: max by (job) (tidemark_double_takeover) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Both machines of {{ $labels.job }} have taken over"
+          condition: Each of two machines has removed the other, and serves mail alone.
+          description: >-
+            Each accepts mail that the other does not get. Run `tidemark node rejoin --accept-loss`
+            on one of them, and rescue its mail.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdoubletakeover
+          procedure_url: file:///usr/share/doc/tidemark/docs/cluster.md#without-a-witness
+
       - alert: TidemarkVersionsDiffer
         expr: count by (job) (count by (job, build) (tidemark_build_info)) > 1
         for: 6h

@@ -179,7 +179,8 @@ struct coordinator_status {
 	uint64_t recovered; /* struct cluster_meta */
 	/* Of etcd, as they were seen last; 0: not yet, or nobody says how many there should be. */
 	unsigned members, members_wanted;
-	unsigned members_silent; /* that have not answered for a while */
+	unsigned members_silent;                /* that have not answered for a while */
+	char rival[NODE_ADDRESS_MAX_BYTES + 1]; /* a host that has taken over too, or empty */
 };
 
 struct coordinator {

@@ -135,6 +135,7 @@ static void forget_requests(struct etcd *e)
 	etcd_read_forget(e, &e->probe);
 	etcd_members_forget(e);
 	etcd_checks_forget(e);
+	etcd_rival_forget(e);
 	etcd_writes_forget(e);
 	etcd_swaps_forget(e);
 	etcd_placer_forget(e);
@@ -323,6 +324,7 @@ static void on_tick(void *data)
 		etcd_list_start(e);
 	if (!e->stopped)
 		etcd_checks_tick(e, now);
+	etcd_rival_tick(e, now);
 	look_at_health(e);
 }
 

@@ -32,12 +32,15 @@ static struct span host_of(const char *address)
 			      colon == NULL ? strlen(address) : (size_t)(colon - address) };
 }
 
-static bool is_on(const struct etcd_checks *c, struct span host)
+const char *etcd_checks_member_at(const struct etcd *e, const char *address)
 {
+	const struct etcd_checks *c = &e->checks;
+	struct span host = host_of(address);
+
 	for (unsigned i = 0; i < c->count; i++)
 		if (span_eq(host_of(strstr(c->members[i].url, "://") + strlen("://")), host))
-			return true;
-	return false;
+			return c->members[i].url;
+	return NULL;
 }
 
 /* The name of its machine, g_free(). Whatever a loopback address is called, it is this one. */
@@ -71,7 +74,7 @@ static unsigned wanted(const struct etcd *e)
 
 		if (row->state == NODE_REMOVED || host.bytes == 0)
 			continue;
-		here = here || is_on(&e->checks, host);
+		here = here || etcd_checks_member_at(e, row->address) != NULL;
 		if (row->state == NODE_MEMBER)
 			g_hash_table_add(machines, machine_of(host));
 	}

@@ -9,6 +9,7 @@
  *	etcd_placer.c        the placer's lock
  *	etcd_members.c       endpoints beside those that were configured
  *	etcd_checks.c        whether all of its members are there
+ *	etcd_rival.c         whether another machine has taken over too
  *	etcd_successor.c     after it went back: was it recovered, or is it as before?
  *
  * Thread: the coordinator's loop, for all of it. */
@@ -157,6 +158,16 @@ struct etcd_checks { /* etcd_checks.c */
 	bool was_missing, missing_told;
 };
 
+struct etcd_rival {
+	struct etcd_call call; /* first */
+	struct etcd *e;
+	struct etcd_wire *wire; /* NULL before the first request */
+	struct buf body;
+	node_id asked; /* the removed node at `host`; 0: no request is in flight */
+	char host[NODE_ADDRESS_MAX_BYTES + 1], url[NODE_ADDRESS_MAX_BYTES + 32];
+	uint64_t due_ms;
+};
+
 struct etcd {
 	struct coordinator c; /* first */
 
@@ -191,6 +202,7 @@ struct etcd {
 	struct etcd_placer placer;
 	struct etcd_successor successor;
 	struct etcd_checks checks;
+	struct etcd_rival rival;
 	char *nodes_path;   /* NULL: they are not written down */
 	bool nodes_changed; /* since they were */
 	GArray *news;       /* of struct news_item, for the end of the turn */
@@ -255,6 +267,13 @@ void etcd_checks_tick(struct etcd *e, uint64_t now_ms);
 /* These are all. */
 void etcd_checks_begin(struct etcd *e, const struct etcd_members *members);
 void etcd_checks_forget(struct etcd *e);
+/* Returns the URL of the member on the machine of a node's address, or NULL. */
+const char *etcd_checks_member_at(const struct etcd *e, const char *address);
+
+/* ---- etcd_rival.c ---- */
+
+void etcd_rival_tick(struct etcd *e, uint64_t now_ms);
+void etcd_rival_forget(struct etcd *e);
 
 /* ---- etcd_successor.c ---- */
 

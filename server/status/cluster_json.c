@@ -187,13 +187,14 @@ static json_t *coordinator_json(struct node *n)
 	n->coordinator->status(n->coordinator, &s);
 	json_t *history = json_sprintf("%llu", (unsigned long long)s.history);
 	int64_t since = n->cluster == NULL ? 0 : node_cluster_health_since(n->cluster);
-	return json_pack("{s:s, s:s, s:I, s:i, s:i, s:I, s:i, s:I, s:o, s:i, s:i, s:i}", "health",
-			 cluster_health_name(s.health), "why", s.why, "since", (json_int_t)since,
-			 "unsettled", (int)s.unsettled_swaps, "open", (int)s.open_writes,
-			 "revision", (json_int_t)s.revision, "protocol", (int)s.protocol,
-			 "recovered", (json_int_t)s.recovered, "history", history, "members",
-			 (int)s.members, "members_wanted", (int)s.members_wanted, "members_silent",
-			 (int)s.members_silent);
+	return json_pack("{s:s, s:s, s:I, s:i, s:i, s:I, s:i, s:I, s:o, s:i, s:i, s:i, s:s*}",
+			 "health", cluster_health_name(s.health), "why", s.why, "since",
+			 (json_int_t)since, "unsettled", (int)s.unsettled_swaps, "open",
+			 (int)s.open_writes, "revision", (json_int_t)s.revision, "protocol",
+			 (int)s.protocol, "recovered", (json_int_t)s.recovered, "history", history,
+			 "members", (int)s.members, "members_wanted", (int)s.members_wanted,
+			 "members_silent", (int)s.members_silent, "rival",
+			 s.rival[0] == '\0' ? NULL : s.rival);
 }
 
 /* The runs that its data directory knows of: if others know of one that is not among them, this is

@@ -104,6 +104,11 @@ static double get_missing(void *data)
 	return s.members < s.members_wanted ? s.members_wanted - s.members : 0;
 }
 
+static double get_rival(void *data)
+{
+	return coordinator(data).rival[0] != '\0';
+}
+
 static double get_silent(void *data)
 {
 	return coordinator(data).members_silent;
@@ -147,6 +152,8 @@ static const struct {
 	  "more machines.",
 	  get_missing },
 	{ "tidemark_etcd_members_silent", "etcd members that are unreachable.", get_silent },
+	{ "tidemark_double_takeover",
+	  "1 if both this machine and that of a removed node have taken over.", get_rival },
 };
 
 struct cluster_metrics *cluster_metrics_new(struct metrics *m, struct node *n)

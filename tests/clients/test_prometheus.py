@@ -160,6 +160,8 @@ CASES = {
                          {"tidemark_backup_incomplete" + A: "0x600"}),
     "StandbyBehind": ({"tidemark_standby_lag_seconds" + A: "0+60x600"},
                       {"tidemark_standby_lag_seconds" + A: "1x600"}),
+    "DoubleTakeover": ({"tidemark_double_takeover" + A: "1x600"},
+                       {"tidemark_double_takeover" + A: "0x600"}),
     "SiteStopped": ({"tidemark_standby_switching" + A: "1x600"},
                     {"tidemark_standby_switching" + A: "0x600"}),
     "OffsiteOld": ({"tidemark_offsite_time_seconds" + A: "0x600"},

@@ -16,7 +16,7 @@ from tidemark.node import machine_certificates
 from tidemark.admin import Admin, NoAnswer
 from tidemark.etcd import Etcd, Member
 from tidemark.cli import parser, table
-from tidemark.node import init, invitation, join, node, restart, rotate_key, verbs
+from tidemark.node import init, invitation, join, node, rejoin, restart, rotate_key, verbs
 from tidemark.node.node import Node
 from tidemark.node.services import Services
 
@@ -255,6 +255,7 @@ init.make_tokens = lambda *_: ["token"]
 invitation.read_token = nothing
 invitation.read_secret = lambda _: "token"
 invitation.fetch_files = fetch_files
+rejoin.is_listening = lambda *_: not os.path.exists("other-is-down")
 rotate_key.WAIT_SECONDS = 1
 rotate_key.seal = lambda way, text, key: text
 verbs.Machine = Pretended

@@ -302,8 +302,7 @@ def test_without_a_witness_the_survivor_takes_over_on_command(begin, survivor, r
     assert not any(p.get("growing") for p in page(site, survivor)["partitions"])
 
 
-@pytest.mark.slow
-def test_no_mail_is_lost_if_both_machines_take_over(begin):
+def take_over_twice(begin):
     site = begin(2)
     join(site, 2)
     site.wait_healthy(1, [1, 2])
@@ -317,6 +316,31 @@ def test_no_mail_is_lost_if_both_machines_take_over(begin):
     power_on(site, 1)
     for number in 1, 2:
         wait_until(lambda: "have taken over" in problems(site, number), LIMIT)
+    return site
+
+
+@pytest.mark.slow
+def test_only_one_of_two_concurrent_rejoins_gives_up_its_data(begin):
+    def is_divided(number):
+        health = page(site, number, "/cluster/health")
+        return any(p["check"] == "undivided" for p in health["problems"])
+
+    def rejoin(number):
+        return site.sh(number, "tidemark node rejoin --accept-loss; echo $?").split()[-1]
+    site = take_over_twice(begin)
+    wait_until(lambda: is_divided(1) and is_divided(2), LIMIT)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        codes = list(pool.map(rejoin, (1, 2)))
+    assert sorted(codes) == ["0", "1"]
+    survivor = 1 + codes.index("1")
+    site.sh(survivor, "test ! -e /var/lib/tidemark.removed")
+    site.wait_healthy(survivor, [survivor, 3])
+    wait_until(lambda: not is_divided(survivor), LIMIT)
+
+
+@pytest.mark.slow
+def test_no_mail_is_lost_if_both_machines_take_over(begin):
+    site = take_over_twice(begin)
     assert "--accept-loss" in site.sh(2, "tidemark node rejoin", fails=True)
     site.sh(2, "tidemark node rejoin --accept-loss")
     assert "was not removed" in site.sh(1, "tidemark node rejoin --accept-loss", fails=True)

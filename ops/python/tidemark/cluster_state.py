@@ -286,7 +286,8 @@ class Cluster:
                 (len(members), wanted, os.environ.get("ME", "ops/node")), None, ""
 
     def undivided(self) -> Iterator[Reason]:
-        if rival := self.processes.get("rival"):
+        sources = (self.processes, *(s.get("coordinator", {}) for s in self.said.values()))
+        for rival in sorted({source["rival"] for source in sources if "rival" in source}):
             yield "both this machine and %s have taken over" % rival, None, ""
 
     def writable(self) -> Iterator[Reason]:

@@ -236,7 +236,11 @@ static void check_etcd_members(const struct health *h)
 	json_int_t members = admin_json_number(etcd, "members");
 	json_int_t silent = admin_json_number(etcd, "members_silent");
 	json_int_t wanted = admin_json_number(etcd, "members_wanted");
+	const char *rival = admin_json_text(etcd, "rival");
 
+	if (*rival != '\0')
+		health_report(h, "undivided", 0, 0,
+			      json_sprintf("both this machine and %s have taken over", rival));
 	if (silent > 0)
 		health_report(
 			h, "etcd_whole", 0, 0,

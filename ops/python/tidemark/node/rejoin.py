@@ -5,14 +5,16 @@ from __future__ import annotations
 import os
 import sys
 
+from tidemark.etcd import Silent
 from tidemark.machine import make_folder, read, write
 from tidemark.messages import Trouble, say
+from tidemark.node.etcd_member import node_rows
 from tidemark.node.join import follow_copies, wait_joined
 from tidemark.node.leaving import put_data_aside
 from tidemark.node.node import Node, Said
 from tidemark.node.recover import client_url, join_new_etcd
 from tidemark.node.rotate_key import generation_of
-from tidemark.node.take_over import rival_of
+from tidemark.node.take_over import is_listening, rival_of
 from tidemark.node_reports import ask
 
 PROGRESS = "rejoining"  # "OLD-ID ETCD-URL", until the new node is set up
@@ -28,17 +30,37 @@ def possible_urls(node: Node) -> list[str]:
                      if n["state"] != "removed")})
 
 
-def rival_url(node: Node, said: Said, number: str) -> str:
-    """A node whose own etcd works may rejoin only a machine that has taken over too."""
-    host = rival_of(node)
-    if not host:
-        raise Trouble("node %s was not removed from the cluster, and catches up by itself when it "
-                      "runs; see `ops/status`" % number)
+def get_consent(node: Node, number: int, host: str) -> None:
+    """Records in both etcds that this node gives way to the one at `host`. Both machines write in
+    the same order, so the first etcd decides a race. The second keeps the decision if the first is
+    the one that the rejoin discards."""
+    machine = node.machine
+    other, address = max((n, row["address"]) for n, row in node_rows(machine, removed=True).items()
+                         if row.get("address", "").rpartition(":")[0] == host)
+    if not is_listening(host, int(address.rpartition(":")[2].partition(",")[0])):
+        raise Trouble("the node at %s is not running, so it cannot consent; nothing was changed. "
+                      "Start it, unless it is rejoining this machine" % host)
+    hosts = {number: machine.address(), other: host}
+    key = "/tidemark-rejoin/%s/%d-%d" % (machine.uuid(), min(hosts), max(hosts))
+    for _, member in sorted(hosts.items()):
+        etcd = node.etcd([client_url(member)])
+        etcd.create(key, str(number))
+        if etcd.get(key) != str(number):
+            raise Trouble("%s is already rejoining this machine, which must therefore keep its "
+                          "data; nothing was changed. If that command was interrupted, repeat it "
+                          "there" % host)
+
+
+def give_way(node: Node, said: Said, number: int, host: str) -> None:
     if not said.accept_loss:
         raise Trouble("both this machine and %s have taken over, so each may have mail that the "
                       "other lacks. Run `ops/node rejoin --accept-loss` on only one of them, and "
                       'rescue its mail; see the manual: cluster.md, "Without a witness"' % host)
-    return client_url(host)
+    try:
+        get_consent(node, number, host)
+    except Silent as e:
+        raise Trouble("cannot get the consent of %s (%s); this machine keeps its data. Run this "
+                      "command again" % (host, e)) from e
 
 
 def find_cluster(node: Node, said: Said, number: str) -> str:
@@ -47,14 +69,20 @@ def find_cluster(node: Node, said: Said, number: str) -> str:
     advice = USE_TOKEN % machine.address()
     if not number:
         raise Trouble("the node data on this machine is missing; " + advice)
-    urls = [url for url in possible_urls(node) if node.is_removed_in([url], int(number))]
-    if not urls and node.has_etcd():
-        urls = [rival_url(node, said, number)]
+    has_etcd = node.has_etcd()
+    rival = rival_of(node) if has_etcd else ""
+    urls = [client_url(rival)] if rival else [
+        url for url in possible_urls(node) if node.is_removed_in([url], int(number))]
+    if not urls and has_etcd:
+        raise Trouble("node %s was not removed from the cluster, and catches up by itself when it "
+                      "runs; see `ops/status`" % number)
     if not urls:
         raise Trouble("cannot reach the cluster's etcd. If the cluster is running, " + advice)
     generation = min(map(generation_of, read(machine.file("cluster.key")).split("\n")))
     if node.etcd(urls).below("/tidemark-key/%s/%d/" % (machine.uuid(), generation + 1)):
         raise Trouble("the cluster key has changed; " + advice)
+    if rival:
+        give_way(node, said, int(number), rival)
     return urls[0]
 
 

@@ -80,10 +80,16 @@ def other_node(node: Node) -> Json:
     return others[0]
 
 
+def is_listening(host: str, port: int) -> bool:
+    with suppress(OSError), socket.create_connection((host.strip("[]"), port), CONNECT_SECONDS):
+        return True
+    return False
+
+
 def require_silence(other: Json) -> None:
     host, _, ports = other["address"].rpartition(":")
     for port in int(ports.partition(",")[0]), ETCD_PEER_PORT:
-        with suppress(OSError), socket.create_connection((host.strip("[]"), port), CONNECT_SECONDS):
+        if is_listening(host, port):
             raise Trouble("the machine of node %d still answers at %s:%d; nothing was changed. "
                           "Start its services or switch it off. If it has taken over, run "
                           "`ops/node rejoin` here" % (other["id"], host, port))
