@@ -6,6 +6,8 @@
 #include <glib.h>
 #include <string.h>
 
+#define ERROR_PREFIX "{\"error\":"
+
 enum { CONNECT_SECONDS = 5, SILENCE_SECONDS = 10, STATUS_OK = 200, STATUS_FORBIDDEN = 403 };
 
 static size_t on_body(char *at, size_t size, size_t count, void *data)
@@ -104,11 +106,13 @@ static const char *post(struct standby_link *l, struct span body, struct buf *re
 	if (code != CURLE_OK)
 		return code == CURLE_ABORTED_BY_CALLBACK ? "no response" : curl_easy_strerror(code);
 	(void)curl_easy_getinfo(l->curl, CURLINFO_RESPONSE_CODE, &status);
+	l->was_refused |= ret->bytes >= strlen(ERROR_PREFIX) &&
+			  memcmp(ret->at, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0;
 	if (status == STATUS_FORBIDDEN)
 		return "the key was rejected: the token was used or replaced, or the standby was "
 		       "removed";
 	return status == STATUS_OK ? NULL
-				   : "the server is stopping, or this is not its standby port";
+				   : "the server is unavailable, or this is not its standby port";
 }
 
 Tm__StandbyResponse *standby_link_call(struct standby_link *l, const Tm__StandbyRequest *request,

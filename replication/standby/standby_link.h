@@ -18,6 +18,7 @@ struct standby_link {
 	const _Atomic bool *cancel; /* ends a call within a second; may be NULL */
 	uint64_t deadline_ms;       /* so does this time of clock_boot_ms(); 0: none */
 	char error[512];            /* of the last call that failed */
+	bool was_refused; /* a Tidemark, and not a proxy, has answered a call with an HTTP error */
 	CURL *curl;
 	struct curl_slist *headers;
 };

@@ -156,7 +156,8 @@ static void read_one_chunk(struct standby_reader *r)
 	buf_put_span(&key, key_generation(&prefix, store_pgen(db->store, r->o.partition)));
 	buf_put(&key, r->o.read->key.data, r->o.read->key.len);
 	if (!key_get(buf_span(&key), &parts) || table_family(parts.table) != KV_BODY ||
-	    kv_get(db->state_kv, NULL, KV_BODY, buf_span(&key), &r->bytes) < 0)
+	    (kv_get(db->state_kv, NULL, KV_BODY, buf_span(&key), &r->bytes) < 0 &&
+	     store_fetch_copy(db->store, buf_span(&key), &r->bytes) < 0))
 		r->answer.verdict = TM__STANDBY_ANSWER__VERDICT__GONE;
 	buf_free(&key);
 }

@@ -112,8 +112,8 @@ static const struct option rows[] = {
 	  .max = (uint64_t)1 << 40, .preset = "64M", .apart = true,
 	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes." },
 	{ "standby.listen", OPTION_LISTENS, AT(standby.listen), .max = 1, .preset = "\"*:7149\"",
-	  .doc = "Address to listen on for the standby. The port is open only while the site has "
-		 "one." },
+	  .doc = "Address to listen on for the standby. The port opens with the first token. Once "
+		 "a standby has joined, it stays open, so that a promotion notices this site." },
 	{ "standby.sources", OPTION_STRINGS, AT(standby.sources), .max = CONFIG_LIST_MAX,
 	  .example = "[\"10.0.0.1:7149\"]",
 	  .doc = "On a standby: the nodes of the main site, each as HOST:PORT. By default, it uses "

@@ -115,13 +115,16 @@ static const char *silence_text(const struct dialog *d)
 			  : "Autologout: idle for too long";
 }
 
-void dialog_bye(struct dialog *d, enum dialog_end why)
+static void close_with_text(struct dialog *d, enum dialog_end why, const char *text)
 {
-	const char *text = why == DIALOG_SILENT ? silence_text(d) : end_texts[why];
-
 	if (dialog_is_heard(d) && protocol_of(d)->bye != NULL)
 		protocol_of(d)->bye(d, why, text);
 	dialog_close(d);
+}
+
+void dialog_bye(struct dialog *d, enum dialog_end why)
+{
+	close_with_text(d, why, why == DIALOG_SILENT ? silence_text(d) : end_texts[why]);
 }
 
 void dialog_count_bad(struct dialog *d)
@@ -434,6 +437,14 @@ static void on_stop(struct front_client *k, bool now)
 		dialog_bye(d, DIALOG_STOPPING);
 }
 
+static void on_retire(struct front_client *k, bool ends_all)
+{
+	struct dialog *d = dialog_of_client(k);
+
+	if (ends_all || d->who.account != NULL)
+		close_with_text(d, DIALOG_STOPPING, "Mail has moved to another site");
+}
+
 static void on_mailbox_changed(struct front_client *k, modseq newest)
 {
 	struct dialog *d = dialog_of_client(k);
@@ -449,6 +460,7 @@ static const struct front_client_ops client_ops = {
 	.mailbox_changed = on_mailbox_changed,
 	.signed_out = on_signed_out,
 	.stop = on_stop,
+	.retire = on_retire,
 };
 
 /* ---- the connection ---- */

@@ -89,6 +89,17 @@ void front_stop(struct front *f, bool now)
 	}
 }
 
+void front_retire(struct front *f, bool ends_all)
+{
+	struct front_client *next;
+
+	for (struct front_client *k = f->first; k != NULL; k = next) {
+		next = k->next;
+		if (k->ops->retire != NULL)
+			k->ops->retire(k, ends_all);
+	}
+}
+
 void front_free(struct front **f)
 {
 	if (*f == NULL)

@@ -75,6 +75,8 @@ struct front_client_ops {
 	/* The server stops: say good-bye, after the answer that is under way unless `now`. NULL:
 	 * not interested. */
 	void (*stop)(struct front_client *k, bool now);
+	/* Implements front_retire(). May be NULL. */
+	void (*retire)(struct front_client *k, bool ends_all);
 };
 
 /* Embedded in whoever asks: an IMAP session, an LMTP session, an authentication, an admin job. */
@@ -99,6 +101,8 @@ void front_set_router(struct front *f, struct router *r);
 /* Tell all clients to stop, if `now` without waiting for answers; those that come later are told at
  * once. */
 void front_stop(struct front *f, bool now);
+/* Ends the sessions that have logged in, or all, because the mail has moved to another site. */
+void front_retire(struct front *f, bool ends_all);
 /* All clients are gone. Accepts NULL, leaves NULL. */
 void front_free(struct front **f);
 

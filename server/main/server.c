@@ -505,8 +505,10 @@ int server_start(struct server *s)
 		rc = loop_start(s->loops[i]);
 	if (rc == OK)
 		rc = server_open_admins(s);
-	if (rc == OK)
+	if (rc == OK) {
+		main_site_update_port(s->site);
 		rc = wait_until_ready(s);
+	}
 	if (rc == OK)
 		rc = key_follower_start(s->domain_keys->follower);
 	if (rc == OK)

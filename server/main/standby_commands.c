@@ -2,12 +2,15 @@
 
 #include "replication/partition/renumber_wanted.h"
 #include "replication/standby/standby_files.h"
+#include "replication/standby/standby_probe.h"
+#include "replication/standby/standby_verifier.h"
 #include "server/main/standby_server.h"
 #include "server/main/stores_file.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/scrub/scrubber.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -17,8 +20,7 @@ enum {
 	TOKEN_MAX_BYTES = 8192,
 	JOIN_ATTEMPTS = 5, /* for each address */
 	RETRY_MICROSECONDS = 200 * 1000,
-	PROBE_MILLISECONDS = 6000,           /* until a main site counts as lost */
-	SWITCH_STALL_MILLISECONDS = 60000,   /* without a response */
+	SWITCH_STALL_MILLISECONDS = 60000,   /* without progress */
 	SWITCH_BACKLOG_MILLISECONDS = 10000, /* the longest lag at which the site is stopped */
 };
 
@@ -28,6 +30,10 @@ struct standby_run {
 	struct standby_copy copy;
 	struct arena arena;
 	struct buf *why;
+
+	/* Only for a switch. */
+	struct standby_repair repair;
+	struct standby_verifier *verifier;
 };
 
 static int refuse(struct standby_run *r, const char *why)
@@ -138,9 +144,13 @@ static int become_main_site(struct standby_run *r, bool has_everything)
 		rc = standby_files_remove(dir);
 	if (rc < 0)
 		return rc;
-	return print_result(json_pack("{s:I, s:b}", "synced_ms", /* SB3 */
-				      (json_int_t)MIN(state->point->time_ms, state->asked_ms),
-				      "lossless", has_everything));
+	json_t *result = json_pack("{s:I, s:b}", "synced_ms", /* SB3 */
+				   (json_int_t)MIN(state->point->time_ms, state->asked_ms),
+				   "lossless", has_everything);
+
+	if (has_everything)
+		standby_verifier_report(r->verifier, result);
+	return print_result(result);
 }
 
 static int force_promotion(struct standby_run *r)
@@ -148,36 +158,46 @@ static int force_promotion(struct standby_run *r)
 	return become_main_site(r, false);
 }
 
-static bool main_site_works(struct standby_run *r)
-{
-	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
-	bool has_link = standby_open_link(r->config, &r->link, r->why) == OK;
-
-	buf_reset(r->why);
-	request.kind = TM__STANDBY_REQUEST__KIND__POINT;
-	r->link.deadline_ms = clock_boot_ms() + PROBE_MILLISECONDS;
-	for (unsigned i = 0; has_link && i < r->link.count; i++)
-		if (standby_link_call(&r->link, &request, &r->arena) != NULL)
-			return true;
-	return false;
-}
-
 static int promote(struct standby_run *r)
 {
-	if (r->copy.state->point != NULL && main_site_works(r))
-		return refuse(r, "the main site is running. Use `tidemark standby switch`, which "
-				 "loses nothing, or stop the main site first");
-	return become_main_site(r, false);
+	bool has_link = standby_open_link(r->config, &r->link, r->why) == OK;
+	const char *address =
+		has_link && r->copy.state->point != NULL ? standby_probe(&r->link) : NULL;
+
+	buf_reset(r->why);
+	if (address == NULL)
+		return become_main_site(r, false);
+	buf_printf(r->why,
+		   "the main site is running: %s responds. If it works, use `tidemark standby "
+		   "switch`, which loses nothing. Otherwise fence it first, and then run `tidemark "
+		   "standby promote --force`",
+		   address);
+	return ERR_DENIED;
 }
 
 /* ---- a planned switch (SB7) ---- */
+
+/* Returns true if the copy has reached a new point, and is verified up to it. */
+static bool pull_and_verify(struct standby_run *r, struct puller *p)
+{
+	bool is_at_point =
+		puller_round(p) == OK && standby_keep_secret(r->config->data, p->site) == OK;
+	const char *obstacle = NULL;
+
+	if (standby_verifier_step(r->verifier, is_at_point, &obstacle))
+		return true;
+	if (obstacle != NULL && p->problem[0] == '\0')
+		(void)g_strlcpy(p->problem, obstacle, sizeof(p->problem));
+	g_usleep(RETRY_MICROSECONDS);
+	return false;
+}
 
 /* Returns true if the switch is complete. Sets *has_asked once the main site may have stopped. */
 static bool advance_switch(struct standby_run *r, struct puller *p, bool *has_asked)
 {
 	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
 
-	if (puller_round(p) != OK || standby_keep_secret(r->config->data, p->site) != OK)
+	if (!pull_and_verify(r, p))
 		return false;
 	if (standby_switch_is_done(r->copy.state->point, &request.phase))
 		return true;
@@ -185,10 +205,6 @@ static bool advance_switch(struct standby_run *r, struct puller *p, bool *has_as
 
 	if (!*has_asked && lag_ms > SWITCH_BACKLOG_MILLISECONDS)
 		return false;
-	if (standby_copy_settle(&r->copy) != OK) { /* a copy that is unusable retires no site */
-		(void)g_strlcpy(p->problem, "cannot write the standby's copy", sizeof(p->problem));
-		return false;
-	}
 	request.kind = TM__STANDBY_REQUEST__KIND__PHASE;
 	request.stamp = r->copy.state->point->stamp;
 	*has_asked = true;
@@ -202,12 +218,17 @@ static int switch_sites(struct standby_run *r)
 {
 	struct puller p = { .copy = &r->copy, .link = &r->link };
 	uint64_t progress_ms = clock_boot_ms();
+	uint64_t stall_ms = TEST_BOUND("TIDEMARK_SWITCH_MILLISECONDS", SWITCH_STALL_MILLISECONDS);
 	bool has_asked = false, is_done = false;
 
 	if (r->copy.state->point == NULL)
 		return refuse(r, "the standby's copy is incomplete; wait until it is following");
 	int rc = standby_open_link(r->config, &r->link, r->why);
 
+	if (rc == OK)
+		rc = standby_open_link(r->config, &r->repair.link, r->why);
+	if (rc == OK)
+		rc = scrubber_start(r->copy.scrubber);
 	if (rc < 0)
 		return rc;
 	puller_init(&p);
@@ -217,8 +238,7 @@ static int switch_sites(struct standby_run *r)
 			progress_ms = clock_boot_ms();
 		else
 			g_usleep(RETRY_MICROSECONDS);
-	} while (!is_done && !r->copy.state->diverged &&
-		 clock_boot_ms() < progress_ms + SWITCH_STALL_MILLISECONDS);
+	} while (!is_done && !r->copy.state->diverged && clock_boot_ms() < progress_ms + stall_ms);
 	if (!is_done)
 		buf_printf(r->why, "the switch has failed: %s. %s", p.problem,
 			   has_asked
@@ -226,6 +246,7 @@ static int switch_sites(struct standby_run *r)
 				     "run `tidemark standby resume` there"
 				   : "This attempt has not changed the main site");
 	puller_free(&p);
+	scrubber_stop(r->copy.scrubber);
 	return is_done ? become_main_site(r, true) : ERR_UNAVAILABLE;
 }
 
@@ -245,7 +266,15 @@ static int resync(struct standby_run *r)
 
 /* ---- all actions ---- */
 
-static int open_copy(struct standby_run *r)
+/* A switch does not wait for a chunk that the main site has reported as lost. */
+static bool has_no_other_source(void *data, partition_id p)
+{
+	(void)data;
+	(void)p;
+	return true;
+}
+
+static int open_copy(struct standby_run *r, bool is_switch)
 {
 	const struct db_options o = { .dir = r->config->data,
 				      .must_exist = true,
@@ -256,6 +285,11 @@ static int open_copy(struct standby_run *r)
 	int rc = db_open(&o, &r->copy.db, r->why);
 
 	r->copy.dir = o.dir;
+	if (rc == OK && is_switch) {
+		r->copy.scrubber = standby_scrubber_new(r->copy.db, o.dir, &r->repair);
+		r->repair.peers.reaches_all = has_no_other_source;
+		r->verifier = standby_verifier_new(&r->copy, &r->repair.peers);
+	}
 	return rc < 0 ? rc : standby_copy_start(&r->copy);
 }
 
@@ -275,7 +309,7 @@ static int run_action(struct standby_run *r, const char *name)
 	for (size_t i = 0; i < G_N_ELEMENTS(actions); i++) {
 		if (!g_str_equal(actions[i].name, name))
 			continue;
-		int rc = actions[i].run == join ? OK : open_copy(r);
+		int rc = actions[i].run == join ? OK : open_copy(r, actions[i].run == switch_sites);
 
 		return rc < 0 ? rc : actions[i].run(r);
 	}
@@ -293,6 +327,9 @@ int standby_command(const struct config *c, const char *action, struct buf *why)
 		buf_printf(why, "%s: %s", c->data, err_name(rc));
 	standby_copy_stop(&r.copy);
 	db_close(&r.copy.db);
+	standby_verifier_free(&r.verifier);
+	scrubber_free(&r.copy.scrubber);
+	standby_link_close(&r.repair.link);
 	standby_copy_free(&r.copy);
 	standby_link_close(&r.link);
 	arena_free(&r.arena);

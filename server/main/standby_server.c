@@ -1,7 +1,6 @@
 #include "server/main/standby_server.h"
 
 #include "replication/standby/standby_files.h"
-#include "replication/standby/standby_repair.h"
 #include "server/admin/operation.h"
 #include "server/admin/routes/open_pages.h"
 #include "server/admin/routes/scrub_route.h"
@@ -264,16 +263,23 @@ static void leave_log_to_flusher(void *data, partition_id p)
 	(void)p;
 }
 
+struct scrubber *standby_scrubber_new(struct db *db, const char *dir, struct standby_repair *repair)
+{
+	static const _Atomic unsigned none = 0;
+
+	standby_repair_init(repair);
+	return scrubber_new(&(struct scrubber_options){ .db = db,
+							.dir = dir,
+							.peers = &repair->peers,
+							.truncate_log = leave_log_to_flusher,
+							.stopped_partitions = &none });
+}
+
 static void open_maintenance(struct standby_server *s)
 {
 	struct node *n = &s->node;
 
-	standby_repair_init(&s->repair);
-	n->scrubber = scrubber_new(&(struct scrubber_options){ .db = n->db,
-							       .dir = s->config->data,
-							       .peers = &s->repair.peers,
-							       .truncate_log = leave_log_to_flusher,
-							       .stopped_partitions = &n->stopped });
+	n->scrubber = standby_scrubber_new(n->db, s->config->data, &s->repair);
 	s->backup = data_copy_new(n->db, s->config->data);
 	n->eraser = eraser_new(n->db, s->backup, n->scrubber, s->config->data);
 	server_set_scrub(s->config, n);

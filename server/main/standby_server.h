@@ -6,6 +6,7 @@
 #define SERVER_MAIN_STANDBY_SERVER_H
 
 #include "replication/standby/standby_puller.h"
+#include "replication/standby/standby_repair.h"
 #include "server/config/config.h"
 
 struct standby_server; /* opaque */
@@ -20,6 +21,9 @@ void standby_server_close(struct standby_server **s);
 
 /* Opens the link that DIR/standby and standby.sources describe. */
 int standby_open_link(const struct config *c, struct standby_link *ret, struct buf *why);
+/* Initializes `repair`, and returns a scrubber that repairs through it. */
+struct scrubber *standby_scrubber_new(struct db *db, const char *dir,
+				      struct standby_repair *repair);
 /* Stores the main site's secret, which a cluster otherwise keeps in etcd, if it is new. */
 int standby_keep_secret(const char *dir, const Tm__MainSite *site);
 

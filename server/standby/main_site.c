@@ -3,9 +3,11 @@
 #include "server/admin/operation.h"
 #include "server/standby/site_leaders.h"
 #include "server/standby/site_requests.h"
+#include "server/standby/site_sessions.h"
 #include "server/standby/standby_status.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
 
@@ -23,6 +25,9 @@ struct main_site {
 	pthread_mutex_t port_lock; /* the port's own worker never takes it */
 	struct admin *port;        /* NULL: it is closed */
 	bool has_warned;
+	char served_path[PATH_MAX];
+	_Atomic bool has_served; /* the site has or had a standby */
+	bool has_served_file;
 
 	pthread_mutex_t lock;
 	struct arena arena;
@@ -31,6 +36,20 @@ struct main_site {
 };
 
 /* ---- the status ---- */
+
+static bool is_retired(const Tm__StandbyAnswer *status)
+{
+	return status->row != NULL && status->row->phase == TM__SITE_PHASE__SITE_RETIRED;
+}
+
+static bool has_status(struct main_site *s)
+{
+	pthread_mutex_lock(&s->lock);
+	bool has = s->asked_ns != 0;
+
+	pthread_mutex_unlock(&s->lock);
+	return has;
+}
 
 static bool update_status(struct main_site *s)
 {
@@ -42,6 +61,11 @@ static bool update_status(struct main_site *s)
 
 	pthread_mutex_lock(&s->lock);
 	if (status != NULL && asked_ns > s->asked_ns) {
+		/* The repetitions catch logins that were in progress. */
+		if (is_retired(status))
+			site_end_sessions(s->node, s->asked_ns != 0 && !is_retired(s->status));
+		if (status->row != NULL && status->row->claimed)
+			s->has_served = true;
 		arena_reset(&s->arena);
 		s->status = arena_copy_message(&s->arena, &status->base);
 		s->asked_ns = asked_ns;
@@ -82,7 +106,7 @@ json_t *main_site_json(struct main_site *s)
 bool main_site_is_retired(struct main_site *s)
 {
 	pthread_mutex_lock(&s->lock);
-	bool is = s->status->row != NULL && s->status->row->phase == TM__SITE_PHASE__SITE_RETIRED;
+	bool is = is_retired(s->status);
 
 	pthread_mutex_unlock(&s->lock);
 	return is;
@@ -110,12 +134,15 @@ static void answer_pull(struct account_routes *routes, struct request *r)
 	if (get_key(s, &key))
 		q.request = standby_unseal(&key, &tm__standby_request__descriptor,
 					   (struct span){ 0 }, &r->body, &a);
-	if (q.request == NULL) {
+	if (!has_status(s)) {
+		request_error(r, HTTP_SERVICE_UNAVAILABLE, SITE_UNAVAILABLE);
+	} else if (q.request == NULL) {
 		request_error(r, HTTP_FORBIDDEN,
 			      "the request is not sealed with the standby's key");
 	} else {
 		site_request_serve(&q);
-		if (q.request->kind == TM__STANDBY_REQUEST__KIND__CLAIM)
+		if (q.request->kind == TM__STANDBY_REQUEST__KIND__CLAIM ||
+		    q.request->kind == TM__STANDBY_REQUEST__KIND__PHASE)
 			(void)update_status(s);
 		r->status = HTTP_OK;
 		r->type = STANDBY_CONTENT_TYPE;
@@ -150,17 +177,24 @@ static void open_port(struct main_site *s)
 	s->has_warned = rc != OK;
 }
 
-bool main_site_refresh(struct main_site *s)
+void main_site_update_port(struct main_site *s)
 {
-	if (!update_status(s))
-		return false;
 	pthread_mutex_lock(&s->port_lock);
-	if (!has_standby(s))
+	if (s->has_served && !s->has_served_file)
+		s->has_served_file = file_replace(s->served_path, "", 0) == OK;
+	if (!has_standby(s) && !s->has_served)
 		admin_close(&s->port);
 	else if (s->port == NULL && s->listen->count > 0)
 		open_port(s);
 	pthread_mutex_unlock(&s->port_lock);
-	return true;
+}
+
+bool main_site_refresh(struct main_site *s)
+{
+	bool is_current = update_status(s);
+
+	main_site_update_port(s);
+	return is_current;
 }
 
 uint16_t main_site_port(struct main_site *s)
@@ -203,7 +237,8 @@ static void *watch_site(void *data)
 
 	(void)pthread_setname_np(pthread_self(), "standby-watch");
 	do {
-		if ((atomic_load(&s->node->standby_rows) > 0 || has_standby(s)) &&
+		if ((atomic_load(&s->node->standby_rows) > 0 || has_standby(s) ||
+		     (s->has_served && !has_status(s))) &&
 		    main_site_refresh(s))
 			remove_expired_token(s);
 		next = thread_deadline_ms(REFRESH_MILLISECONDS);
@@ -219,6 +254,9 @@ struct main_site *main_site_new(const struct node *n, const struct config *c, st
 	s->node = n;
 	s->listen = &c->standby.listen;
 	s->status = &no_standby;
+	s->has_served_file = g_file_test(file_join(s->served_path, c->data, "standby-served"),
+					 G_FILE_TEST_EXISTS);
+	s->has_served = s->has_served_file;
 	arena_init(&s->arena);
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_mutex_init(&s->port_lock, NULL);

@@ -1,6 +1,7 @@
 /* main_site.h: a node's part in serving a standby. While the site has one, a thread keeps its
- * status current and its port open, so adding a standby needs no restart. Without one, the node
- * sends nothing and does not listen.
+ * status current and its port open, so adding a standby needs no restart. Once a standby has
+ * joined, the file DIR/standby-served keeps the port open, even without leaders or after the
+ * standby's removal, so that a promotion notices the running node.
  *
  * Thread: any that may block, unless a function states otherwise. */
 #ifndef SERVER_STANDBY_MAIN_SITE_H
@@ -24,6 +25,8 @@ void main_site_stop(struct main_site *s);
 void main_site_free(struct main_site **s);
 
 const struct node *main_site_node(const struct main_site *s);
+/* Opens or closes the port according to the last status. The loops run. */
+void main_site_update_port(struct main_site *s);
 /* Reads the status now, and opens or closes the port. Returns false if no leader has answered. */
 bool main_site_refresh(struct main_site *s);
 /* Returns the port on which this node listens for the standby, or 0. */

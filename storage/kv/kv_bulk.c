@@ -352,9 +352,19 @@ static void batch_clear(struct kv_batch *b)
 	state_batch(b)->kv->ops->batch_clear(state_batch(b));
 }
 
+void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
+{
+	bulk_of(kv)->on_put = fn;
+	bulk_of(kv)->put_data = data;
+}
+
 static void batch_put(struct kv_batch *b, enum kv_family f, struct span key, struct span head,
 		      struct span tail)
 {
+	const struct kv_bulk *k = bulk_of(b->kv);
+
+	if (k->on_put != NULL && (f == KV_BODY || f == KV_PLACES))
+		k->on_put(k->put_data, key);
 	state_batch(b)->kv->ops->batch_put(state_batch(b), f, key, head, tail);
 }
 

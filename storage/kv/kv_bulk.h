@@ -52,6 +52,8 @@ typedef int (*kv_place_fn)(void *data, struct span key, const struct bulk_place 
 /* From now on, `fn` receives the key of each chunk that a read finds damaged, on the reader's
  * thread. Call it while nothing reads. */
 void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
+/* Likewise for each chunk that is put into a batch. Call it while nothing writes. */
+void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
 /* Implements bulk_sweep_set_doubt(). */
 void kv_bulk_set_doubt(struct kv *kv, bool has_doubt);
 /* Returns true if an erasure waits for a rebuild of state/. */

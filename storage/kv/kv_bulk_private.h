@@ -17,6 +17,8 @@ struct kv_bulk {
 	_Atomic bool delays_erasure;
 	void (*on_damage)(void *data, struct span key); /* may be NULL */
 	void *damage_data;
+	void (*on_put)(void *data, struct span key);
+	void *put_data;
 };
 
 struct bulk_snapshot {

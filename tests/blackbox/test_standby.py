@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from lib import erasure
+from lib import erasure, jmapc
 from lib.backups import expunge, rescue
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                           flip_in_mail, random_mail, run_script, scrub)
@@ -18,11 +18,15 @@ from lib.cold_commands import wait_packed
 from lib.cold_stores import S3Mock, cold_section
 from lib.imapc import Lit
 from lib.lmtpc import Lmtp
+from lib.managesievec import Sieve
 from lib.packing import FAST, packs, reasons, wait_rounds
+from lib.popc import Pop
+from lib.ports import free_ports
 from lib.server import Admin, with_hooks
 from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
                           run_command, standby_port)
 from lib.waiting import wait_until
+from tidemark.standby.report import unreadable_lines
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -121,7 +125,7 @@ def test_a_switch_there_and_back_keeps_all_mail_and_its_uids(main, standby):
     traffic.advance()
     assert take_over(standby, "switch")["lossless"]
     traffic.assert_kept(standby.connect)
-    assert reader.cmd("EXAMINE INBOX").status == "NO"
+    assert b"BYE" in reader.expect_closed()[-1].raw
     restart(main)
     assert main.status()["main_site"] == "retired" and "site_in_use" in problems(main)
     assert main.admin.request("GET", "/serving")[0] == 503
@@ -163,6 +167,104 @@ def test_an_interrupted_switch_stays_stopped_until_it_is_canceled(main, standby)
     assert main.status()["main_site"] == "retired"
     take_over(standby, "switch")
     assert bodies(standby.connect("ann")) == stored
+
+
+def test_a_site_that_has_removed_its_standby_still_prevents_a_promotion(main, standby):
+    standby.stop()
+    wait_until(lambda: files(main.data, "standby-served"))
+    os.remove(main.data + "/standby-served")
+    restart(main)
+    assert main.status()["main_site"] == "active"
+    main.admin.checked("DELETE", "/standby")
+    standby.refuses("promote", "fence it first")
+    restart(main)
+    standby.refuses("promote", "--force")
+    standby.succeed("force-promote")
+
+
+@pytest.mark.parametrize("kind, size", [
+    ("bulk/*.bulk", LARGE), pytest.param("state/*.blob", SMALL, marks=pytest.mark.slow)])
+def test_a_switch_repairs_the_copy_and_names_what_both_sites_have_lost(main, standby, kind, size):
+    stored, lost = store(main, "ann", size), store(main, "bob", size)
+    if size == SMALL:
+        erase_on_nodes(main, "eve")  # The main site would otherwise repair it from its log.
+    standby.wait_synced()
+    assert standby.stop() == 0 and main.stop() == 0
+    for site, message in (standby, stored[0]), (standby, lost[0]), (main, lost[0]):
+        flip_in_mail(site.data, kind, message)
+    main.start()
+    result = standby.succeed("switch")
+    assert bodies(standby.start().connect("ann")) == stored
+    assert [(m["account"], m["uid"]) for m in result["unreadable"]] == [("bob", 1)]
+    named, total = unreadable_lines(result)
+    assert "bob" in named and "UID 1" in named and total.startswith("1 message was")
+
+
+def test_a_switch_verifies_the_newest_bodies_after_the_main_site_has_stopped(main, standby):
+    def damage_once_stopped():
+        if not damaged and main.status()["main_site"] == "stopped":
+            damaged.append(flip_in_mail(standby.data, "bulk/*.bulk", stored[0]))
+    standby.stop()
+    stored, damaged = store(main, "ann", LARGE), []
+    main.link.before_piece = damage_once_stopped
+    assert standby.succeed("switch")["unreadable"] == [] and damaged
+    assert bodies(standby.start().connect("ann")) == stored
+
+
+@pytest.mark.ci
+def test_a_switch_that_cannot_repair_the_copy_leaves_the_main_site_active(main, standby):
+    stored = store(main, "ann", LARGE)
+    standby.wait_synced()
+    standby.stop()
+    flip_in_mail(standby.data, "bulk/*.bulk", stored[0])
+    main.link.breaks_after = 50000  # less than a chunk
+    done = standby.act("switch", TIDEMARK_SWITCH_MILLISECONDS="2000")
+    assert done.returncode == 1 and "has not changed the main site" in done.stderr
+    stored += store(main, "ann", SMALL)
+    main.link.breaks_after = None
+    take_over(standby, "switch")
+    assert bodies(standby.connect("ann")) == stored
+
+
+@pytest.mark.slow
+def test_a_switch_replaces_damaged_rows(main, standby):
+    stored = store(main, "ann", LARGE, *[1000] * 50)
+    standby.wait_synced()
+    standby.stop()
+    flip(max(files(standby.data, "state/*.sst"), key=os.path.getsize), 10)
+    take_over(standby, "switch")
+    assert bodies(standby.connect("ann")) == stored and standby.stop() == 0
+    assert_consistent(standby.data)
+
+
+def test_a_retired_site_ends_the_sessions_of_every_protocol(make_site):
+    main = make_site()
+    main.extra += "sieve: {enabled: true}\n"
+    for service, port in zip(("jmap", "managesieve"), free_ports(2)):
+        main.ports[service] = port
+        main.extra += "%s: {listen: '127.0.0.1:%d'}\n" % (service, port)
+    main.write_config()
+    main.start().admin.add("ann", PASSWORD)
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    phone = main.connect("ann")
+    phone.select()
+    phone.idle()
+    pop, sieve = Pop(main.host, main.ports["pop3"]), Sieve(main.host, main.ports["managesieve"])
+    pop.okay("USER ann")
+    pop.okay("PASS " + PASSWORD)
+    sieve.login("ann", PASSWORD)
+    events = jmapc.Events(jmapc.Jmap(main, "ann", PASSWORD))
+    mta = Lmtp(main.host, main.ports["lmtp"])
+    mta.lhlo()
+    standby.stop()
+    standby.succeed("switch")
+    assert b"BYE [UNAVAILABLE] Mail has moved" in phone.expect_closed()[-1].raw
+    assert "SYS/TEMP" in str(pop.line()) and pop.is_closed()
+    assert "TRYLATER" in repr(sieve.answer()) and mta.reply().code == 421
+    wait_until(lambda: not events.answer.fp.read1())
+    main.admin.checked("POST", "/standby/resume", {"force": True})
+    store(main, "ann", SMALL)
 
 
 def test_an_incomplete_copy_is_not_promoted(main, make_site):

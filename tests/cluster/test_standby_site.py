@@ -1,6 +1,7 @@
 """The standby of a cluster, and the commands of docs/standby.md on machines."""
 import json
 import random
+import signal
 import time
 
 import pytest
@@ -47,7 +48,10 @@ def test_a_standby_follows_a_failover_and_takes_over(sites, make_cluster, action
         cluster.kill(2)
         cluster.kill(3)
     assert standby.stop() == 0
+    idle = [cluster.connect(n, Account("ann", PASSWORD, None)) for n in (2, 3)
+            if action == "switch"]
     result = standby.succeed(action)
+    assert all(b"BYE" in c.expect_closed()[-1].raw for c in idle)
     if action == "promote":
         cluster = make_cluster(partitions=8, data=standby.data)
         traffic.assert_kept(lambda name: cluster.connect(1, Account(name, PASSWORD, None)),
@@ -61,6 +65,20 @@ def test_a_standby_follows_a_failover_and_takes_over(sites, make_cluster, action
     for i in range(16):
         account = {"name": "late%d" % i, "password": PASSWORD}
         assert cluster.admin(1).request("POST", "/accounts", account)[0] == 503
+
+
+@pytest.mark.ci
+def test_a_node_without_leaders_prevents_a_promotion(sites):
+    cluster, standby, _ = sites
+    standby.start().wait_synced()
+    standby.stop()
+    assert cluster.admin(3).checked("GET", "/standby")["main_site"] == "active"
+    cluster.etcd_signal(1, signal.SIGKILL)
+    cluster.kill(1)
+    cluster.kill(2)
+    standby.refuses("promote", "fence it first")
+    cluster.kill(3)
+    standby.succeed("promote")
 
 
 @pytest.mark.ci

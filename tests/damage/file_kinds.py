@@ -61,6 +61,7 @@ DIRECTORY = {"flipped": "The rows of its files flip bits."}
 EMPTY = dict.fromkeys(("truncated", "flipped", "older"), "The files are empty.")
 ON_STANDBY = "Only a standby has them; tests/blackbox/test_standby.py damages them."
 IN_RESTORE = "No server starts with it; see tests/blackbox/test_installation.py."
+ON_MAIN_SITE = "Only a main site has it; tests/blackbox/test_standby.py removes it."
 TEMPORARY = {"older": "They are older copies of other directories."}
 BODY_FILE = {"flipped": damages.flipped_in_bodies}
 MANIFEST = {"length": damages.flipped_in_length, "cut_at_record": damages.truncated_at_record}
@@ -125,6 +126,7 @@ ROWS = [
                    "removed": "The directory is then an ordinary one.",
                    "header": damages.flipped_in_header}),
     Row("standby", ("standby", "standby-point"), one_node=ON_STANDBY, three_nodes=ON_STANDBY),
+    Row("standby_served", ("standby-served",), one_node=ON_MAIN_SITE, three_nodes=ON_MAIN_SITE),
     Row("leftovers", ("state.new", "state.old", "state.gone-*", "state.rebuilt", "words.before",
                       "copy"), overrides=TEMPORARY, prepare="leave_temporary_directories"),
     Row("aside", ("aside",), prepare="set_aside",

@@ -29,6 +29,7 @@ class Link:
         self.breaks_after = None        # the most bytes that a connection carries
         self.allowance = float("inf")   # bytes until the link goes down
         self.breaks = 0
+        self.before_piece = lambda: None
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -59,6 +60,7 @@ class Link:
                     self.breaks += 1
                     break
                 time.sleep(self.delay)
+                self.before_piece()
                 target.sendall(data)
         for end in (source, target):
             with contextlib.suppress(OSError):

@@ -21,7 +21,7 @@ from tidemark.node.leaving import forget_cluster, put_data_aside
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
-from tidemark.standby.report import moment
+from tidemark.standby.report import moment, unreadable_lines
 
 ADDRESS_FILE = "standby-advertise"
 
@@ -130,7 +130,10 @@ def take_over(node: Node, given: Given, action: str) -> None:
     node.machine.run_once("--check")  # a standby does not use most of its configuration
     result = run_stopped(node, action)
     if result["lossless"]:
-        say("the old site is retired, and this machine has the last entry of every partition")
+        say("the old site is retired. This machine has the last entry of every partition, and has "
+            "read and verified its whole copy")
+        for line in unreadable_lines(result):
+            say(line)
     else:
         say("this machine has every change that was acknowledged before %s. Later ones may be "
             "only at the old site, which must stay fenced; see %s" % (
@@ -145,7 +148,7 @@ def take_over(node: Node, given: Given, action: str) -> None:
 
 def switch(given: Given) -> None:
     with local_standby() as node:
-        say("catching up with the main site, which keeps working until the lag is small")
+        say("catching up and verifying the copy; the main site keeps working meanwhile")
         take_over(node, given, "switch")
 
 

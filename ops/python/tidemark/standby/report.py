@@ -1,13 +1,16 @@
-"""Describes the page /standby."""
+"""Describes the page /standby, and the result of a switch."""
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 
 from tidemark.admin import Json
+from tidemark.backup.audit import place_text
 from tidemark.messages import counted
 from tidemark.terminal import clean
 
 LAG_WARNING_MS = 60000
+MESSAGES_SHOWN = 20
 
 
 def moment(ms: int) -> str:
@@ -33,6 +36,14 @@ def summary(standby: Json) -> str:
     if standby["main_site"] != "active":
         parts.append("the main site is " + standby["main_site"])
     return clean("; ".join(filter(None, [*parts, standby["problem"]])))
+
+
+def unreadable_lines(result: Json) -> Iterator[str]:
+    for item in result["unreadable"][:MESSAGES_SHOWN]:
+        yield "unreadable at both sites: %s, UID %s" % (place_text(item), item.get("uid", "?"))
+    if result["unreadable_count"]:
+        yield "%s already unreadable before the switch; see `ops/scrub`" % counted(
+            result["unreadable_count"], "message was", "messages were")
 
 
 def is_healthy(standby: Json) -> bool:

@@ -24,15 +24,17 @@ COMMAND = Command(
                   name).""", options.host, dest="hosts", repeat=True), *API),
           'The last line on stdout is {"tokens":[".."]}.'),
      Verb("switch", "take over from a running main site, without loss", "standby.machine:switch",
-          """Run it on the standby. It stops the main site's changes, fetches and compares the
-          last entry of every partition, retires the main site, and starts serving mail.
+          """Run it on the standby. It verifies and repairs the copy, stops the main site's changes,
+          fetches and verifies the last ones, retires the main site, and starts serving mail.
           UIDVALIDITY stays the same. You can repeat an interrupted switch.""", (), (ADVERTISE,),
-          PROMOTED),
+          PROMOTED + """ It also has `unreadable_count`, the number of messages that both sites
+          have lost, and the first 1,000 of them in `unreadable`."""),
      Verb("promote", "take over after the loss of the main site", "standby.machine:promote",
           """Run it on the standby, after you have fenced the main site. It prints the time up to
           which it has all changes, gives every mailbox a new UIDVALIDITY, and starts serving
           mail. It refuses if its copy is incomplete.""", (),
-          (ADVERTISE, Option("--force", "", "Take over even if the main site still responds.")),
+          (ADVERTISE, Option("--force", "", """Take over although a node of the main site responds.
+                             Fence that site first.""")),
           PROMOTED),
      Verb("resume", "cancel an unfinished switch", "standby.main_site:resume",
           "Run it at the main site, which then accepts changes again.", (),
