@@ -61,6 +61,7 @@ static void take_beat(struct heartbeat *h, struct heartbeat_peer *p, struct hear
 	heartbeat_publish_beat(h, p, &f->list);
 	atomic_store(&p->lane_report, f->lane_report);
 	atomic_store(&p->sieve_ms, f->has_sieve ? now : 0);
+	atomic_store(&p->unheard_ms, 0);
 	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
 		if (atomic_load(&p->more_channels[i]) != f->more_channels[i]) /* loops read it */
 			atomic_store(&p->more_channels[i], f->more_channels[i]);
@@ -395,7 +396,6 @@ static void *heartbeat_main(void *data)
 
 int heartbeat_start(struct heartbeat *h)
 {
-	h->started_ms = clock_boot_ms();
 	int rc = thread_start(&h->thread, heartbeat_main, h);
 
 	h->started = rc == OK;
@@ -423,7 +423,7 @@ static void run_set_peer(void *receiver, const struct link_command *c)
 		return;
 	heartbeat_state_init(&p->state, clock_boot_ms());
 	heartbeat_publish_silence(p);
-	atomic_store(&p->sieve_ms, h->started_ms); /* assumed until its first beat */
+	atomic_store(&p->unheard_ms, clock_boot_ms());
 	atomic_store(&p->removed, false);
 	atomic_store(&p->present, true);
 }

@@ -155,9 +155,9 @@ bool heartbeat_peer_is_full(const struct heartbeat *h, node_id peer);
 bool heartbeat_peer_is_scarce(const struct heartbeat *h, node_id peer);
 /* Makes all beats report that this node runs Sieve scripts. Thread: main, before the start. */
 void heartbeat_announce_sieve(struct heartbeat *h);
-/* Returns true if a peer has reported that in the last five seconds. For as long after the start,
- * a peer that has not been heard yet counts too. */
-bool heartbeat_peer_has_sieve(const struct heartbeat *h);
+/* Returns true if a peer has reported that in the last five seconds. With `or_unheard`, a peer
+ * that was added in that time and has sent no beat yet counts too. */
+bool heartbeat_peer_has_sieve(const struct heartbeat *h, bool or_unheard);
 /* Are we stuck ourselves, and say so? (Tests.) */
 bool heartbeat_is_stopped(const struct heartbeat *h);
 

@@ -33,6 +33,7 @@ struct heartbeat_peer {
 	_Atomic enum lane_state lane_states[LANES];      /* from this node to it */
 	_Atomic uint64_t silent_since_ms;
 	_Atomic uint64_t sieve_ms;    /* when it last reported Sieve; 0: it has none */
+	_Atomic uint64_t unheard_ms;  /* when it was added; 0 after its first beat */
 	_Atomic uint64_t promised_ms; /* until when we promised */
 	_Atomic uint64_t counted_ms;  /* HB4: of partitions that are not excepted */
 	_Atomic uint64_t *excepted;   /* per partition: counted_ms + 1, or 0: not excepted */
@@ -85,7 +86,6 @@ struct heartbeat {
 	int wake_fd;
 	pthread_t thread;
 	bool started;
-	uint64_t started_ms;
 	bool has_sieve;
 
 	/* Shared. */

@@ -348,16 +348,22 @@ void heartbeat_announce_sieve(struct heartbeat *h)
 	h->has_sieve = true;
 }
 
-bool heartbeat_peer_has_sieve(const struct heartbeat *h)
+bool heartbeat_peer_has_sieve(const struct heartbeat *h, bool or_unheard)
 {
 	enum { LIVE_MILLISECONDS = 5000 }; /* outlasts a lost connection and its redial */
 	uint64_t now = clock_boot_ms();
 
 	for (size_t i = 0; i < HEARTBEAT_PLACES; i++) {
 		const struct heartbeat_peer *p = atomic_load(&h->peers[i]);
-		uint64_t heard_ms = p == NULL ? 0 : atomic_load(&p->sieve_ms);
 
-		if (heard_ms != 0 && now < heard_ms + LIVE_MILLISECONDS)
+		if (p == NULL)
+			continue;
+		/* A beat stores these two in the opposite order. */
+		uint64_t since_ms = or_unheard ? atomic_load(&p->unheard_ms) : 0;
+
+		if (since_ms == 0)
+			since_ms = atomic_load(&p->sieve_ms);
+		if (since_ms != 0 && now < since_ms + LIVE_MILLISECONDS)
 			return true;
 	}
 	return false;

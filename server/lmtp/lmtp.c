@@ -351,12 +351,14 @@ static void bye(struct dialog *d, enum dialog_end why, const char *text)
 static void closed(struct dialog *d, enum conn_end why)
 {
 	struct lmtp_session *s = lmtp_session_of(d);
-	bool waits = s->delivery != NULL || s->scripts != NULL || s->lookup.resolver != NULL;
+	bool waits = s->delivery != NULL || s->scripts != NULL || s->lookup.resolver != NULL ||
+		     s->lookup.retry != NULL;
 
 	(void)why;
 	lmtp_delivery_drop(&s->delivery);
 	scripts_drop(&s->scripts);
 	resolver_drop(&s->lookup.resolver);
+	loop_timer_free(&s->lookup.retry);
 	if (waits)
 		dialog_go_on(d);
 }

@@ -24,8 +24,9 @@ struct lmtp_filters {
 	const char *data;           /* the data directory, for large messages while they wait */
 	const char *hostname;       /* in mails to users */
 	uint64_t hour_max, day_max; /* mails that the scripts of an account send; 0: no limit */
-	/* Returns true if another live node runs scripts. May be NULL. Thread: any. */
-	bool (*peer_has_sieve)(void *server);
+	/* Returns true if another live node runs scripts, or with `or_unheard`, if that is not
+	 * known yet, which lasts a few seconds at most. May be NULL. Thread: any. */
+	bool (*peer_has_sieve)(void *server, bool or_unheard);
 	void *server;
 };
 

@@ -37,7 +37,8 @@ enum session_state { COMMAND, IN_DATA, IN_CHUNK };
 struct rcpt_lookup {
 	struct buf address; /* of a bound address: the original one */
 	bool is_bound;
-	bool lacks_sieve;          /* unlike another node, so accounts with filters are deferred */
+	bool lacks_sieve;          /* and another node has it, or has not been heard yet */
+	struct loop_timer *retry;  /* while the reply waits for that node; otherwise NULL */
 	struct buf local, domain;  /* as in the command, without quotes */
 	struct buf original;       /* from a bound address, or from ORCPT */
 	char *name;                /* the address as an account name, for the activity; or NULL */

@@ -24,6 +24,7 @@ static_assert((int)RESOLVER_TARGETS_MAX <= (int)LMTP_RECIPIENTS_MAX,
 void lmtp_lookup_free(struct rcpt_lookup *l)
 {
 	resolver_drop(&l->resolver);
+	loop_timer_free(&l->retry);
 	buf_free(&l->address);
 	buf_free(&l->local);
 	buf_free(&l->domain);
@@ -117,6 +118,26 @@ static void defer_without_sieve(struct lmtp_session *s, const struct lmtp_recipi
 	refuse(s, "451 4.3.5", "Sieve is not enabled on this node, try again later", NULL, why);
 }
 
+/* Answers for an account that needs Sieve, as soon as it is known whether another node has it. */
+static void answer_without_sieve(void *data)
+{
+	enum { RETRY_MILLISECONDS = 100 };
+	struct lmtp_session *s = lmtp_session_of(data);
+	const struct lmtp_filters *f = &lmtp_of(s)->filters;
+
+	assert(s->lookup.lacks_sieve);
+	if (f->peer_has_sieve(f->server, false)) {
+		defer_without_sieve(s, next_with_scripts(s));
+	} else if (!f->peer_has_sieve(f->server, true)) {
+		s->script_bytes = s->lookup.script_bytes;
+		accept_command(s);
+	} else if (s->lookup.retry == NULL) {
+		s->lookup.retry =
+			loop_timer_new(front_loop(s->dialog.client.front), answer_without_sieve, s);
+		loop_timer_start(s->lookup.retry, RETRY_MILLISECONDS, RETRY_MILLISECONDS);
+	}
+}
+
 static void read_scripts(struct lmtp_session *s);
 
 static void on_script(void *data, const struct scripts_result *r)
@@ -134,7 +155,7 @@ static void on_script(void *data, const struct scripts_result *r)
 		refuse(s, "451 4.3.0", "temporary lookup failure, try again later",
 		       "recipient-deferred", "the account's partition is unavailable");
 	} else if (s->lookup.lacks_sieve && bytes > 0) {
-		defer_without_sieve(s, recipient);
+		answer_without_sieve(s);
 	} else if (s->script_bytes > SCRIPTS_MAX_BYTES) {
 		refuse(s, "452 4.5.3", "too many recipients", NULL,
 		       "too many recipients with scripts");
@@ -332,7 +353,7 @@ static void look_up(struct lmtp_session *s, const struct lmtp_command *c)
 	struct bound_address bound;
 
 	l->lacks_sieve =
-		f->sieve == NULL && f->peer_has_sieve != NULL && f->peer_has_sieve(f->server);
+		f->sieve == NULL && f->peer_has_sieve != NULL && f->peer_has_sieve(f->server, true);
 	lmtp_put_local(&l->local, &c->address);
 	buf_put_span(&l->domain, c->address.domain);
 	l->is_bound = bound_address_parse(buf_span(&l->local), c->address.domain,

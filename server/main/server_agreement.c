@@ -69,9 +69,10 @@ void server_publish_options(struct server *s)
 		heartbeat_announce_sieve(peers_heartbeat(s->node->peers));
 }
 
-bool server_peer_has_sieve(void *server)
+bool server_peer_has_sieve(void *server, bool or_unheard)
 {
 	const struct server *s = server;
 
-	return s->node->peers != NULL && heartbeat_peer_has_sieve(peers_heartbeat(s->node->peers));
+	return s->node->peers != NULL &&
+	       heartbeat_peer_has_sieve(peers_heartbeat(s->node->peers), or_unheard);
 }

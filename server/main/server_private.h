@@ -152,7 +152,7 @@ int server_read_scripts(struct server *s, const struct config *c, struct buf *wh
 /* Publishes the digests of the options, and whether this node has Sieve. Before the node starts. */
 void server_publish_options(struct server *s);
 /* Implements lmtp_filters.peer_has_sieve. Thread: any. */
-bool server_peer_has_sieve(void *server);
+bool server_peer_has_sieve(void *server, bool or_unheard);
 
 /* ---- server_notices.c ---- */
 

@@ -68,6 +68,15 @@ def test_a_node_without_sieve_defers_while_another_has_it(make_cluster):
     assert deliver(filtered.name, node=3) == 250
     assert "lacks sieve.enabled" in str(admin.checked("GET", "/accounts/" + filtered.name))
 
+    admin.checked("POST", "/aliases",
+                  {"name": "team@example.org", "targets": [plain.name, filtered.name]})
+    with cluster.lmtp(2) as c:
+        c.lhlo()
+        replies, _ = c.deliver(["team@example.org", back.name, filtered.name + "+x"], simple_mail())
+    assert [reply.code for reply in replies] == [451, 250, 451]
+    assert [len(cluster.connect(1, user, "INBOX").okay("UID FETCH 1:* FLAGS").by_uid())
+            for user in (plain, back)] == [1, 2]
+
     cluster.ops("restart", "--node", 2)
     assert deliver(filtered.name) == 451
     assert not cluster.connect(1, filtered, "INBOX").okay("UID FETCH 1:* FLAGS").by_uid()
@@ -77,6 +86,16 @@ def test_a_node_without_sieve_defers_while_another_has_it(make_cluster):
     for user in users:
         wait_until(lambda: deliver(user.name) == 250, LIMIT, step=0.5)
     assert "differ" not in health_problems(cluster.admin(2))
+
+    # After a start, a peer that stays silent is no reason to defer.
+    cluster.ops("stop", "--node", 2)
+    deferrals = str(cluster.log(2)).count("lacks sieve.enabled")
+    cluster.start(2)
+    with cluster.lmtp(2) as impatient:
+        impatient.lhlo()
+        impatient.sock.sendall(b"MAIL FROM:<>\r\nRCPT TO:<%s>\r\n" % filtered.name.encode())
+    wait_until(lambda: deliver(filtered.name) == 250, LIMIT)
+    assert str(cluster.log(2)).count("lacks sieve.enabled") == deferrals > 0
 
 
 @pytest.mark.slow
