@@ -208,6 +208,16 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
 
 
 @slow
+def test_a_differing_option_is_named_as_in_the_configuration(make_cluster, browser):
+    cluster = make_cluster(partitions=1)
+    with open(cluster.dir + "/node3/tidemarkd.yaml", "a") as f:
+        f.write("quota: {storage: 1G}\n")
+    cluster.ops("restart", "--node", 3)
+    open_as_operator(browser, cluster)
+    browser.see("Healthy", "quota.storage differs: one value on nodes 1, 2; another on node 3")
+
+
+@slow
 def test_a_failover_is_visible(cluster, browser):
     cluster.wait_spread()
     open_as_operator(browser, cluster)

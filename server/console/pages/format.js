@@ -8,7 +8,9 @@ const DAY_SECONDS = 86400;
 export const now = () => Date.now() / 1000;
 export const number = n => n.toLocaleString('en-US');
 export const counted = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`;
-export const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1);
+/** Leaves a name with a dot as it is, such as the option `sieve.enabled`. */
+export const capitalized = text =>
+  /^[\w-]+\.\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 export const domainOf = name => (name.includes('@') ? name.slice(name.lastIndexOf('@') + 1) : '');
 
 // Quotas use powers of 1024, and disks use powers of 1000, as in the command-line tools.
