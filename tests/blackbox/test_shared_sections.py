@@ -1,13 +1,15 @@
 """A node that joins behaves like the others, whatever the defaults of a new configuration are."""
 import os
+import re
 import shutil
 
 import pytest
 
 from lib.server import binary
-from tidemark.machine import Machine
+from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble
-from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections
+from tidemark.node.equal_options import adopt_options
+from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections, shared_text
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -39,11 +41,63 @@ def test_the_settings_of_the_cluster_replace_the_generated_ones(tmp_path, sectio
     assert "# Per account" in second.config.text()
 
 
-def test_a_console_with_other_rules_is_reported(tmp_path, capsys):
-    _, second = invited(tmp_path, CONSOLE % "support")
+def adopt(machine):
+    adopt_sections(machine)
+    adopt_options(machine.config, read(machine.file(SECTIONS_FILE)))
+
+
+@pytest.mark.parametrize("sections", ["", """lmtp:
+  domains: [a.example, b.example]
+  recipients: whole-address
+  delimiter: "-+"
+accounts: {folders: [Sent, "Entwürfe #1"], names: ., deleted-folder: "[Old]", keep-trash: 30d}
+quota: {storage: 5G, messages: 9000}
+quota-warnings: {percent: 90}
+limits: {message-size: 10M}
+sharing: {with: nobody}
+"""], ids=["defaults", "edited"])
+def test_only_options_that_may_differ_do_so_after_a_join(tmp_path, sections):
+    first, second = invited(tmp_path, sections)
+    write(str(tmp_path / "key"), "1 %s\n" % os.urandom(32).hex(), 0o600)
+    for machine in first, second:
+        machine.config.add("cluster:\n  etcd: http://127.0.0.1:1\n  etcd-plain-http: true\n"
+                           "  key: %s/key\n  bind: 127.0.0.1\n  advertise: 127.0.0.1\n" % tmp_path)
+    first.config.add("  copies: 2\n")
+    offer_sections(first)
+    shutil.copy(first.file(SECTIONS_FILE), second.conf)
+    for _ in "first", "repeated":
+        adopt(second)
+        differing = dict(first.config.values().items() ^ second.config.values().items())
+        local = ("mta.", "limits.connections")
+        assert {option for option in differing if not option.startswith(local)} == {
+            "limits.commands", "limits.traffic", "limits.command-length", "lmtp.announce-dsn",
+            "users.follow-userdb"}
+
+
+def test_own_values_stay_and_are_reported(tmp_path, capsys):
+    _, second = invited(tmp_path, "quota: {storage: 5G, messages: 9}\n"
+                        "rspamd: {url: 'http://127.0.0.1:1'}\n")
+    second.config.add("quota:\n    # messages: 1\n    storage: 1G\n")
+    adopt(second)
+    assert [second.config.value("quota." + key) for key in ("storage", "messages")] == ["1G", "9"]
+    assert re.findall(r"warning: (\S+)", capsys.readouterr().err) == ["rspamd.url", "quota.storage"]
+
+
+def test_a_value_that_is_invalid_here_changes_nothing(tmp_path, capsys):
+    _, second = invited(tmp_path, "")
+    before = second.config.text()
+    adopt_options(second.config, 'equal-options: {"sharing.with": "new", "new.option": "1"}\n')
+    assert second.config.text() == before and "warning: sharing.with" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("is_older", [False, True])
+def test_a_console_with_other_rules_is_reported(tmp_path, capsys, is_older):
+    first, second = invited(tmp_path, CONSOLE % "support")
+    if is_older:
+        write(second.file(SECTIONS_FILE), shared_text(first))
     second.config.add(CONSOLE % "")
-    adopt_sections(second)
-    assert "differs from the cluster's" in capsys.readouterr().err
+    adopt(second)
+    assert capsys.readouterr().err.count("differs from the cluster's") == 1
 
 
 def test_global_scripts_must_be_copied_first(tmp_path):

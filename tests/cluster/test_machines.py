@@ -399,6 +399,8 @@ def test_a_machine_joins_with_the_push_setting_of_the_cluster(make_site, section
     site.sh(2, join)
     lines = site.sh(2, "cat /etc/tidemark/tidemarkd.yaml").splitlines(keepends=True)
     assert "".join(line for line in lines if line.startswith("push:")) == section
+    site.wait_healthy(2, [1, 2])
+    assert "differ" not in site.sh(2, "ops/node status")
 
 
 @pytest.mark.ci

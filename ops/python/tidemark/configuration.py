@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 from typing import Any, Iterable
 
 from tidemark.connection_limit import connection_limit
@@ -109,12 +110,21 @@ class Configuration:
         urls = [u.strip(" \"'") for u in found.group(1).split(",")] if found else []
         return [u for u in urls if u]
 
-    def value(self, option: str) -> str:
-        """As it is in effect."""
+    def values(self) -> dict[str, str]:
+        """Returns all options as they are in effect, or none if the file is invalid."""
         said = subprocess.run([self.program, "--config", self.path, "--print-config"],
                               stdout=subprocess.PIPE, text=True, check=False).stdout
         lines = (line.partition("=") for line in said.splitlines())
-        return next((value for name, _, value in lines if name == option), "")
+        return {name: value for name, _, value in lines}
+
+    def value(self, option: str) -> str:
+        return self.values().get(option, "")
+
+    def is_valid(self, text: str) -> bool:
+        """Returns true if the program accepts the text in place of the file."""
+        with tempfile.NamedTemporaryFile(dir=os.path.dirname(self.path), buffering=0) as trial:
+            trial.write(text.encode())
+            return bool(Configuration(trial.name, self.program).values())
 
     def installation_record(self) -> str:
         return self.value("installation-record") if self.has("installation[-_]record") else ""

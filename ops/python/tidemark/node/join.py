@@ -11,7 +11,8 @@ from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, Usage, complain, say
 from tidemark.node import jmap, min_insync, witness_join
 from tidemark.node.anew import begin_anew, check_address
-from tidemark.node.shared_sections import adopt_sections
+from tidemark.node.equal_options import adopt_options
+from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
 from tidemark.node.init import explain_jmap, write_cluster_configuration
 from tidemark.node.invitation import Invitation
 from tidemark.node.node import Node, Said
@@ -69,6 +70,7 @@ def become_node(node: Node, said: Said) -> None:
     machine.run_once("--join", machine.uuid())
     member.grow()
     min_insync.adopt(machine)
+    adopt_options(machine.config, read(machine.file(SECTIONS_FILE)))
     refresh_configuration(machine)
     write(machine.file("created"), "")
 

@@ -11,6 +11,7 @@ import re
 from tidemark.configuration import BEGIN, section_of
 from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble, say
+from tidemark.node.equal_options import OFFER, offer_line
 
 SECTIONS = ("cold", "push", "sending", "auth", "sieve")
 SECOND_FACTOR = "console.require-second-factor"  # the rest of its section is specific to a machine
@@ -39,7 +40,7 @@ def shared_text(machine: Machine) -> str:
 
 
 def offer_sections(machine: Machine) -> None:
-    write(machine.file(SECTIONS_FILE), shared_text(machine), 0o600)
+    write(machine.file(SECTIONS_FILE), shared_text(machine) + offer_line(machine.config), 0o600)
 
 
 def stores_of(machine: Machine) -> list[dict[str, str]]:
@@ -78,8 +79,9 @@ def adopt_sections(machine: Machine) -> None:
         if own and own == bare_section(name, BEGIN):
             machine.config.replace(text.replace(own, offered))
         elif own and name == "console" and offered not in ("", console_section(machine)):
-            say("warning: %s in %s differs from the cluster's" % (SECOND_FACTOR,
-                                                                  machine.config.path))
+            if not section_of(OFFER, read(machine.file(SECTIONS_FILE))):  # see adopt_options()
+                say("warning: %s in %s differs from the cluster's" % (SECOND_FACTOR,
+                                                                      machine.config.path))
         elif offered and not own:
             machine.config.add(offered)
             say("added the cluster's `%s` section to %s" % (name, machine.config.path))
