@@ -5,6 +5,7 @@
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
 #include "replication/partition/standby_feed.h"
+#include "replication/standby/standby_epochs.h"
 #include "replication/standby/standby_rules.h"
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
@@ -208,7 +209,7 @@ static void remember_result(struct partition *p, const Tm__Change *c)
 
 static void on_directory_changed(struct partition *p, const Tm__DirectoryChanged *change)
 {
-	if (strcmp(change->key, STANDBY_ROW_KEY) == 0)
+	if (strcmp(change->key, STANDBY_ROW_KEY) == 0 || strcmp(change->key, EPOCHS_ROW_KEY) == 0)
 		standby_feed_load(p);
 	partition_report_directory(p, change);
 }
@@ -405,6 +406,7 @@ void partition_give_up_flight(struct partition *p)
 		orphan(p, b);
 	}
 	p->evaluated_in_flight = false;
+	standby_feed_end_epoch(p);
 	while (p->unproven != NULL) {
 		struct batch *b = p->unproven;
 

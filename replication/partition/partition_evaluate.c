@@ -286,18 +286,29 @@ static bool is_paused(struct partition *p)
 	       owner_now_ms(p->owner) < atomic_load(&p->paused_until_ms);
 }
 
+/* SB5: a leadership without changes needs no epoch. */
+static bool has_changes_waiting(const struct partition *p)
+{
+	return p->ops_first != NULL || p->chunks_first != NULL ||
+	       (standby_feed_phase(p) == TM__SITE_PHASE__SITE_ACTIVE &&
+		(p->own.present != NULL || janitor_waits(p->janitor)));
+}
+
 void partition_evaluate(struct partition *p)
 {
 	if (partition_refuse_waiting(p) ||
 	    !(replica_may_propose(&p->replica) || replica_may_delete(&p->replica)))
 		return;
 	if (p->renumber != NULL) {
-		evaluate_renumber(p);
+		if (standby_feed_enter_epoch(p))
+			evaluate_renumber(p);
 		return;
 	}
 	if (flusher_pending_bytes(p->owner->node->db->flusher) > PENDING_MAX_BYTES)
 		return; /* S13; partition_on_flushed() and the tick look again */
 	if (is_paused(p) || standby_feed_pauses(p))
+		return;
+	if (!has_changes_waiting(p) || !standby_feed_enter_epoch(p))
 		return;
 	if (p->chunks_first != NULL)
 		partition_submit(p, make_batch(p, &p->chunks_first, &p->chunks_last), false);

@@ -5,13 +5,17 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read_private.h"
 #include "replication/partition/shared.h"
+#include "replication/standby/chunk_requests.h"
+#include "replication/standby/standby_epochs.h"
 #include "replication/standby/standby_reader.h"
 #include "replication/standby/standby_rules.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
+#include "storage/change/batch.h"
 #include "storage/change/directory.h"
 #include "storage/kv/room.h"
 
+#include <assert.h>
 #include <string.h>
 
 enum {
@@ -25,6 +29,8 @@ struct standby_feed {
 	Tm__SitePhase phase;
 	log_seq linking; /* no later entry is a linking one; 0: unknown */
 	uint64_t paused_until_ms;
+	uint64_t epoch;     /* of the last applied entry */
+	uint64_t own_epoch; /* that this leadership has proposed, or 0 */
 
 	/* The last applied entry at two moments, a retention period apart. */
 	log_seq older, newer;
@@ -39,6 +45,7 @@ struct standby_feed {
 	uint64_t reported_ms;
 	uint64_t erasures[STANDBY_ERASURES_MAX]; /* a ring */
 	size_t erasure_count;
+	struct chunk_requests chunks;
 };
 
 struct standby_feed *standby_feed_new(void)
@@ -57,6 +64,7 @@ void standby_feed_stop(struct partition *p)
 
 void standby_feed_free(struct standby_feed **f)
 {
+	chunk_requests_expire(&(*f)->chunks, UINT64_MAX);
 	arena_free(&(*f)->arena);
 	g_clear_pointer(f, g_free);
 }
@@ -83,6 +91,7 @@ void standby_feed_load(struct partition *p)
 
 	f->phase = row == NULL ? TM__SITE_PHASE__SITE_ACTIVE : row->phase;
 	f->linking.v = 0;
+	f->epoch = epochs_last(directory_get(p->accounts.directory, EPOCHS_ROW_KEY, &a));
 	if (row != NULL && !atomic_exchange(&f->is_on, true))
 		atomic_fetch_add(&p->owner->node->standby_rows, 1);
 	if (row == NULL && atomic_exchange(&f->is_on, false)) {
@@ -92,6 +101,8 @@ void standby_feed_load(struct partition *p)
 	}
 	if (row != NULL)
 		atomic_store(&p->flush.keeps_log, true);
+	if (f->own_epoch != 0)
+		owner_ready(p->owner, p); /* changes may have waited for the epoch */
 	arena_free(&a);
 }
 
@@ -135,6 +146,64 @@ Tm__Record *standby_feed_loss_record(const struct partition *p, struct arena *a)
 	return arena_copy_message(a, &record.base);
 }
 
+/* ---- epochs (SB5) ---- */
+
+static void propose_epoch(struct partition *p)
+{
+	struct batch *b = batch_take(&p->owner->pool, p, p->id);
+	Tm__DirectoryChanged changed = TM__DIRECTORY_CHANGED__INIT;
+	Tm__Record record = TM__RECORD__INIT, *records = &record;
+	Tm__Change change = TM__CHANGE__INIT;
+	client_id random = client_id_draw();
+	struct epoch_pos first = { p->replica.log.last.v + 1, be64_get(random.b) | 1 };
+	char key[] = EPOCHS_ROW_KEY;
+
+	changed.key = key;
+	changed.row =
+		epochs_add(directory_get(p->accounts.directory, key, &b->arena), first, &b->arena);
+	record.what_case = TM__RECORD__WHAT_DIRECTORY_CHANGED;
+	record.directory_changed = &changed;
+	change.records = &records;
+	change.n_records = 1;
+	batch_add_change(b, arena_copy_message(&b->arena, &change.base));
+	p->standby->own_epoch = first.epoch;
+	partition_submit(p, b, true);
+	assert(p->replica.log.last.v == first.seq);
+}
+
+bool standby_feed_enter_epoch(struct partition *p)
+{
+	const struct standby_feed *f = p->standby;
+
+	if (!standby_feed_is_on(p) || (f->own_epoch != 0 && f->own_epoch == f->epoch) ||
+	    !node_knows(p->owner->node, FEATURE_SITE_HISTORY))
+		return true;
+	if (p->evaluated_in_flight)
+		return false;
+	/* A full disk can postpone the very first epoch, but must not prevent deletions. */
+	if (!partition_may_store(p, FEATURE_SITE_HISTORY) && f->epoch == 0)
+		return true;
+	propose_epoch(p);
+	return false;
+}
+
+void standby_feed_end_epoch(struct partition *p)
+{
+	p->standby->own_epoch = 0;
+}
+
+static bool includes_seen(struct partition *p, const Tm__ReadStandby *read, log_seq offered)
+{
+	if (read->seen_seq == 0 || read->seen_epoch == p->standby->epoch)
+		return read->seen_seq <= offered.v; /* most reads need not decode the row */
+	bool includes = epochs_include(
+		directory_get(p->accounts.directory, EPOCHS_ROW_KEY, &p->owner->arena), offered.v,
+		(struct epoch_pos){ read->seen_seq, read->seen_epoch });
+
+	arena_reset(&p->owner->arena);
+	return includes;
+}
+
 /* ---- what is retained ---- */
 
 void standby_feed_tick(struct partition *p, uint64_t now_ms)
@@ -142,6 +211,7 @@ void standby_feed_tick(struct partition *p, uint64_t now_ms)
 	const struct node *n = p->owner->node;
 	struct standby_feed *f = p->standby;
 
+	chunk_requests_expire(&f->chunks, now_ms);
 	if (!atomic_load(&p->flush.keeps_log))
 		return;
 	uint64_t period_ms = TEST_BOUND("TIDEMARK_STANDBY_MILLISECONDS", RETENTION_MILLISECONDS);
@@ -215,6 +285,7 @@ static void describe(struct partition *p, Tm__StandbyAnswer *answer)
 	answer->row_version = row == NULL ? 0 : row->version;
 	answer->erasures = f->erasures;
 	answer->n_erasures = MIN(f->erasure_count, STANDBY_ERASURES_MAX);
+	answer->wanted = chunk_requests_next(&f->chunks);
 	answer->report = f->report;
 	answer->report_age_ms = f->report == NULL ? 0 : owner_now_ms(p->owner) - f->reported_ms;
 }
@@ -227,6 +298,7 @@ static void read_from_disk(struct partition *p, struct read_job *j, log_seq offe
 		.read = j->read->standby,
 		.snapshot = &p->standby->snapshot,
 		.offered = offered,
+		.epoch = p->standby->epoch,
 		.version = log_versions_at(&p->replica.log, (log_seq){ j->read->standby->seq }),
 	};
 
@@ -246,7 +318,10 @@ void read_standby(struct partition *p, struct read_job *j)
 
 	answer.partition = p->id.v;
 	answer.seq = offered.v;
-	if (read->kind == TM__READ_STANDBY__KIND__STATUS) {
+	answer.epoch = p->standby->epoch;
+	if (!includes_seen(p, read, offered)) {
+		answer.verdict = TM__STANDBY_ANSWER__VERDICT__DIVERGED;
+	} else if (read->kind == TM__READ_STANDBY__KIND__STATUS) {
 		if (read->erasure != 0 && standby_feed_is_on(p))
 			add_erasure(p->standby, read->erasure);
 		describe(p, &answer);
@@ -256,6 +331,12 @@ void read_standby(struct partition *p, struct read_job *j)
 	} else if (read->kind == TM__READ_STANDBY__KIND__COLLECT) {
 		answer.ticket = read->ticket;
 		answer.done = janitor_erase(p->janitor, read->age_seconds, &answer.ticket);
+	} else if (read->kind == TM__READ_STANDBY__KIND__REQUEST && read->chunk != NULL) {
+		answer.done = chunk_requests_poll(&p->standby->chunks, read->chunk,
+						  owner_now_ms(p->owner), &p->owner->arena,
+						  &answer.bytes);
+	} else if (read->kind == TM__READ_STANDBY__KIND__SUPPLY && read->chunk != NULL) {
+		chunk_requests_answer(&p->standby->chunks, read->chunk);
 	} else {
 		read_from_disk(p, j, offered);
 		return;

@@ -480,6 +480,26 @@ int standby_copy_start(struct standby_copy *c)
 	return rc;
 }
 
+int standby_copy_find_epochs(struct standby_copy *c, struct epoch_pos *ret)
+{
+	const Tm__SyncPoint *point = c->state->point;
+	bool is_recorded = point != NULL && point->n_epochs > 0;
+	int rc = is_recorded ? OK : flusher_flush_now(c->db->flusher, false);
+
+	for (unsigned i = 0; rc == OK && !c->state->resync && i < c->count; i++) {
+		const struct row_stream rows = { c->db->state_kv, NULL, c->partitions[i].flush.p };
+		struct log_pos last;
+
+		if (is_recorded)
+			ret[i] = epoch_pos_of_point(point, i);
+		else if (!c->partitions[i].needs_snapshot &&
+			 row_stream_applied(&rows, &last) == OK &&
+			 epoch_of_rows(&rows, &ret[i].epoch) == OK)
+			ret[i].seq = last.seq.v;
+	}
+	return rc;
+}
+
 void standby_copy_stop(struct standby_copy *c)
 {
 	for (unsigned i = 0; i < c->count; i++)

@@ -11,6 +11,7 @@
 #ifndef REPLICATION_STANDBY_STANDBY_COPY_H
 #define REPLICATION_STANDBY_STANDBY_COPY_H
 
+#include "replication/standby/standby_epochs.h"
 #include "replication/standby/standby_rules.h"
 #include "replication/standby/standby_staging.h"
 
@@ -53,6 +54,10 @@ struct standby_copy {
 int standby_copy_start(struct standby_copy *c);
 void standby_copy_stop(struct standby_copy *c);
 void standby_copy_free(struct standby_copy *c);
+
+/* SB5: finds the last entry of each partition after a start. It leaves out those whose rows are
+ * unreadable, and all during a resync. */
+int standby_copy_find_epochs(struct standby_copy *c, struct epoch_pos *ret);
 
 /* Replaces c->state durably. `next` may point into it. */
 int standby_copy_save(struct standby_copy *c, const Tm__StandbyState *next);

@@ -1,5 +1,6 @@
 #include "replication/standby/standby_puller.h"
 
+#include "replication/standby/standby_reader.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -15,6 +16,7 @@ enum {
 	RESPONSE_MILLISECONDS = 1000,  /* that a response should take, after the round trip */
 	ENTRIES_MILLISECONDS = 5000,   /* in each round */
 	SNAPSHOTS_MILLISECONDS = 2000, /* likewise */
+	SUPPLY_MILLISECONDS = 1000,    /* likewise */
 	TRANSFERS_MAX = 8,
 	QUEUED_MAX_BYTES = 128 << 20, /* of entries, for each transfer */
 	DAMAGE_SCAN_MILLISECONDS = 10 * 60 * 1000,
@@ -45,7 +47,7 @@ struct read_kind {
 	Tm__ReadStandby__Kind kind;
 	/* Completes the read, or returns false if its partition needs none. */
 	bool (*prepare)(struct puller *p, const Tm__SyncPoint *point, Tm__ReadStandby *read);
-	int (*take)(struct puller *p, const Tm__StandbyAnswer *answer);
+	int (*take)(struct puller *p, const Tm__StandbyAnswer *answer); /* may be NULL */
 };
 
 static const Tm__StandbyResponse *send_reads(struct puller *p, Tm__StandbyRequest *request,
@@ -69,6 +71,15 @@ static const Tm__StandbyResponse *send_reads(struct puller *p, Tm__StandbyReques
 	return response;
 }
 
+static int take_answer(struct puller *p, const struct read_kind *k, const Tm__StandbyAnswer *answer)
+{
+	if (answer->verdict == TM__STANDBY_ANSWER__VERDICT__DIVERGED ||
+	    !epoch_pos_advance(&p->seen[answer->partition],
+			       (struct epoch_pos){ answer->seq, answer->epoch }))
+		return stop_following(p);
+	return k->take == NULL ? OK : k->take(p, answer);
+}
+
 /* The response answers the first reads, in their order. */
 static int exchange(struct puller *p, const struct read_kind *k, Tm__StandbyRequest *request,
 		    struct arena *a)
@@ -82,7 +93,7 @@ static int exchange(struct puller *p, const struct read_kind *k, Tm__StandbyRequ
 		return fail(p, malformed);
 	for (size_t i = 0; rc == OK && i < response->n_answers; i++)
 		rc = response->answers[i]->partition == request->reads[i]->partition
-			     ? k->take(p, response->answers[i])
+			     ? take_answer(p, k, response->answers[i])
 			     : fail(p, malformed);
 	int synced = standby_copy_sync(p->copy);
 
@@ -105,6 +116,8 @@ static int pull(struct puller *p, const struct read_kind *k, const Tm__SyncPoint
 
 		read.kind = k->kind;
 		read.partition = i;
+		read.seen_seq = p->seen[i].seq;
+		read.seen_epoch = p->seen[i].epoch;
 		if (k->prepare(p, point, &read))
 			reads[request.n_reads++] = arena_copy_message(&a, &read.base);
 	}
@@ -112,6 +125,45 @@ static int pull(struct puller *p, const struct read_kind *k, const Tm__SyncPoint
 
 	arena_free(&a);
 	return rc < 0 ? rc : (int)request.n_reads;
+}
+
+/* Repeats pull() for a few seconds at most, and returns its last result. */
+static int pull_all(struct puller *p, const struct read_kind *k, const Tm__SyncPoint *point)
+{
+	uint64_t end_ms = clock_boot_ms() + ENTRIES_MILLISECONDS;
+	int rc = 1;
+
+	while (rc > 0 && clock_boot_ms() < end_ms)
+		rc = pull(p, k, point);
+	return rc;
+}
+
+/* ---- epochs (SB5) ---- */
+
+static bool prepare_check(struct puller *p, const Tm__SyncPoint *point, Tm__ReadStandby *read)
+{
+	struct epoch_pos at = epoch_pos_of_point(point, read->partition);
+
+	(void)p;
+	return at.epoch != read->seen_epoch && at.seq > read->seen_seq;
+}
+
+/* Returns ERR_MISSING if only a later round can prove that the main site continues the copy. */
+static int check_epochs(struct puller *p, const Tm__SyncPoint *point)
+{
+	static const struct read_kind check = { TM__READ_STANDBY__KIND__STATUS, prepare_check,
+						NULL };
+	int rc = p->has_found_epochs ? OK : standby_copy_find_epochs(p->copy, p->seen);
+
+	if (rc < 0)
+		return rc;
+	p->has_found_epochs = true;
+	if (epochs_contradict_point(point, p->seen))
+		return stop_following(p);
+	rc = pull_all(p, &check, point);
+	if (rc < 0)
+		return rc;
+	return epochs_accept_point(point, p->seen) ? OK : ERR_MISSING;
 }
 
 /* ---- entries ---- */
@@ -133,8 +185,6 @@ static bool prepare_entries(struct puller *p, const Tm__SyncPoint *point, Tm__Re
 
 static int take_entries(struct puller *p, const Tm__StandbyAnswer *answer)
 {
-	if (answer->verdict == TM__STANDBY_ANSWER__VERDICT__DIVERGED)
-		return stop_following(p);
 	bool is_found = answer->verdict == TM__STANDBY_ANSWER__VERDICT__FOUND;
 	int rc = is_found ? standby_copy_take_entries(p->copy, answer) : OK;
 
@@ -148,11 +198,8 @@ static int pull_entries(struct puller *p)
 {
 	static const struct read_kind entries = { TM__READ_STANDBY__KIND__ENTRIES, prepare_entries,
 						  take_entries };
-	uint64_t end_ms = clock_boot_ms() + ENTRIES_MILLISECONDS;
-	int rc = 1;
+	int rc = pull_all(p, &entries, p->target);
 
-	while (rc > 0 && clock_boot_ms() < end_ms)
-		rc = pull(p, &entries, p->target);
 	if (rc == 0)
 		p->target = NULL;
 	return MIN(rc, OK);
@@ -256,6 +303,36 @@ static int serve_erasures(struct puller *p, const Tm__SyncPoint *point)
 	return MIN(rc, OK);
 }
 
+/* ---- repairs of the main site (SB9) ---- */
+
+/* Returns the next request, or NULL. The main site repeats one whose answer is lost. */
+static const Tm__StandbyChunk *supply_chunk(struct puller *p, Tm__StandbyChunk chunk)
+{
+	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
+	partition_id id = { (uint16_t)chunk.partition };
+	struct buf value = { 0 };
+
+	if (chunk.partition >= p->copy->count)
+		return NULL;
+	(void)flusher_flush_partition(p->copy->db->flusher, id); /* for the newest chunks */
+	if (standby_read_chunk(p->copy->db, id, chunk.key, &value) == OK)
+		chunk.value = (ProtobufCBinaryData){ value.bytes, (uint8_t *)value.at };
+	request.kind = TM__STANDBY_REQUEST__KIND__SUPPLY;
+	request.chunk = &chunk;
+	const Tm__StandbyResponse *response = standby_link_call(p->link, &request, &p->arena);
+
+	buf_free(&value);
+	return response == NULL ? NULL : response->wanted;
+}
+
+static void supply_chunks(struct puller *p, const Tm__StandbyChunk *wanted)
+{
+	uint64_t end_ms = clock_boot_ms() + SUPPLY_MILLISECONDS;
+
+	while (wanted != NULL && clock_boot_ms() < end_ms)
+		wanted = supply_chunk(p, *wanted);
+}
+
 /* ---- rounds ---- */
 
 static void update_report(struct puller *p)
@@ -291,6 +368,7 @@ static int accept_point(struct puller *p, const Tm__StandbyResponse *r)
 	    r->point->n_versions != c->count)
 		return fail(p, malformed);
 	p->site = r->site;
+	p->report.lacks_epochs = !protocol_has(r->site->protocol, FEATURE_SITE_HISTORY);
 	if (r->site->protocol > PROTOCOL_NEWEST)
 		return fail(p, "the main site runs a newer release; upgrade the standby");
 	if (c->state->diverged)
@@ -327,8 +405,11 @@ static int run_round(struct puller *p)
 		return fail(p, p->link->error);
 	p->round_trip_ms = clock_boot_ms() - began_ms;
 	p->problem[0] = '\0';
+	supply_chunks(p, response->wanted);
 	int rc = accept_point(p, response);
 
+	if (rc == OK)
+		rc = check_epochs(p, response->point);
 	if (rc < 0)
 		return rc;
 	find_damage(p);
@@ -360,6 +441,7 @@ void puller_init(struct puller *p)
 	p->report.problem = p->problem;
 	p->response_bytes = SNAPSHOT_PIECE_BYTES;
 	p->tickets = mem_zalloc(p->copy->count, sizeof(*p->tickets));
+	p->seen = mem_zalloc(p->copy->count, sizeof(*p->seen));
 	arena_init(&p->arena);
 	arena_init(&p->target_arena);
 	update_report(p);
@@ -370,4 +452,5 @@ void puller_free(struct puller *p)
 	arena_free(&p->arena);
 	arena_free(&p->target_arena);
 	free(p->tickets);
+	free(p->seen);
 }

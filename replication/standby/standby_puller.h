@@ -1,9 +1,11 @@
 /* standby_puller.h: brings the standby's copy up to date, one round at a time. A round
  *
- *   1  reports the standby's state, and gets a point,
+ *   1  reports the standby's state, gets a point, and checks that it continues the copy,
  *   2  fetches all partitions' entries up to it, for a few seconds at most,
  *   3  continues the snapshots for a moment, and
  *   4  moves the copy to the point if nothing is missing.
+ *
+ * With the point, the main site may request chunks, which even a diverged standby supplies (SB9).
  *
  * A round that fails keeps what it has received, and the next one continues toward the same point,
  * because a slow link that often breaks would never reach the newest. Responses grow and shrink
@@ -32,6 +34,8 @@ struct puller {
 	struct arena target_arena;
 	Tm__SyncPoint *target;   /* whose entries are being fetched, or NULL */
 	int64_t target_asked_ms; /* unix time */
+	struct epoch_pos *seen;  /* SB5; by partition */
+	bool has_found_epochs;   /* `seen` includes the copy */
 	uint64_t round_trip_ms;
 	uint32_t response_bytes;
 	uint64_t next_scan_ms;

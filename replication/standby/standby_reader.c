@@ -1,5 +1,6 @@
 #include "replication/standby/standby_reader.h"
 
+#include "replication/standby/standby_epochs.h"
 #include "replication/standby/standby_wire.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
@@ -85,10 +86,12 @@ static int take_snapshot(struct standby_reader *r, struct offered_snapshot *s)
 	s->stream = r->o.read->stream;
 	s->previous = s->next = (struct row_place){ 0 };
 	int rc = kv_snapshot(db->state_kv, &s->snapshot);
+	const struct row_stream rows = { db->state_kv, s->snapshot, s->rows };
 
 	if (rc == OK)
-		rc = row_stream_applied(&(struct row_stream){ db->state_kv, s->snapshot, s->rows },
-					&s->position);
+		rc = row_stream_applied(&rows, &s->position);
+	if (rc == OK)
+		rc = epoch_of_rows(&rows, &s->epoch);
 	if (rc < 0 || store_pgen(db->store, r->o.partition).generation != s->rows.generation)
 		kv_release(db->state_kv, &s->snapshot);
 	return rc;
@@ -119,6 +122,7 @@ static int read_pieces(struct standby_reader *r, struct offered_snapshot *s)
 	}
 	r->answer.seq = s->position.seq.v;
 	r->answer.version = s->position.version;
+	r->answer.epoch = s->epoch;
 	r->answer.done = row_place_is_end(&s->next);
 	r->answer.checksum = s->next.checksum;
 	s->used_ms = clock_boot_ms();
@@ -146,20 +150,22 @@ static int read_snapshot(struct standby_reader *r)
 
 /* ---- chunks ---- */
 
-static void read_one_chunk(struct standby_reader *r)
+int standby_read_chunk(struct db *db, partition_id p, ProtobufCBinaryData suffix, struct buf *ret)
 {
-	struct db *db = r->o.db;
 	struct buf key = { 0 };
 	struct key_parts parts;
 	struct key prefix;
 
-	buf_put_span(&key, key_generation(&prefix, store_pgen(db->store, r->o.partition)));
-	buf_put(&key, r->o.read->key.data, r->o.read->key.len);
-	if (!key_get(buf_span(&key), &parts) || table_family(parts.table) != KV_BODY ||
-	    (kv_get(db->state_kv, NULL, KV_BODY, buf_span(&key), &r->bytes) < 0 &&
-	     store_fetch_copy(db->store, buf_span(&key), &r->bytes) < 0))
-		r->answer.verdict = TM__STANDBY_ANSWER__VERDICT__GONE;
+	buf_put_span(&key, key_generation(&prefix, store_pgen(db->store, p)));
+	buf_put(&key, suffix.data, suffix.len);
+	int rc = key_get(buf_span(&key), &parts) && table_family(parts.table) == KV_BODY
+			 ? kv_get(db->state_kv, NULL, KV_BODY, buf_span(&key), ret)
+			 : ERR_BAD_INPUT;
+
+	if (rc < 0 && rc != ERR_BAD_INPUT)
+		rc = store_fetch_copy(db->store, buf_span(&key), ret);
 	buf_free(&key);
+	return rc;
 }
 
 /* ---- the reader ---- */
@@ -173,8 +179,8 @@ static int standby_next(struct reader *reader, Tm__ReadFrame *frame)
 		read_entries(r);
 	else if (r->o.read->kind == TM__READ_STANDBY__KIND__ROWS)
 		rc = read_snapshot(r);
-	else
-		read_one_chunk(r);
+	else if (standby_read_chunk(r->o.db, r->o.partition, r->o.read->key, &r->bytes) < 0)
+		r->answer.verdict = TM__STANDBY_ANSWER__VERDICT__GONE;
 	r->answer.bytes = (ProtobufCBinaryData){ r->bytes.bytes, (uint8_t *)r->bytes.at };
 	frame->standby = &r->answer;
 	frame->end = rc == OK;
@@ -201,5 +207,7 @@ struct reader *standby_reader_new(const struct standby_reader_options *o)
 	r->max_bytes = CLAMP(o->read->max_bytes, 1, STANDBY_READ_MAX_BYTES);
 	tm__standby_answer__init(&r->answer);
 	r->answer.partition = o->partition.v;
+	r->answer.seq = o->offered.v;
+	r->answer.epoch = o->epoch;
 	return &r->r;
 }

@@ -20,7 +20,7 @@ struct offered_snapshot {
 	struct kv_snapshot *snapshot;
 	struct pgen rows;
 	struct log_pos position;
-	uint64_t stream, used_ms;
+	uint64_t epoch, stream, used_ms;
 	struct row_place previous, next; /* the last answer may have been lost */
 };
 
@@ -33,10 +33,15 @@ struct standby_reader_options {
 	const Tm__ReadStandby *read;       /* is copied */
 	struct offered_snapshot *snapshot; /* outlives the reader */
 	log_seq offered;                   /* SB1 */
+	uint64_t epoch;                    /* of that entry */
 	uint64_t version;                  /* of the entry read->seq; 0: not known in memory */
 };
 
 /* The caller owns the result (storage/read/reader.h). */
 struct reader *standby_reader_new(const struct standby_reader_options *o);
+
+/* Reads and verifies a chunk for the other site. `suffix` is its key without the generation.
+ * Thread: any that may block. */
+int standby_read_chunk(struct db *db, partition_id p, ProtobufCBinaryData suffix, struct buf *ret);
 
 #endif

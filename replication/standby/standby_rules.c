@@ -73,9 +73,10 @@ static Tm__SyncPoint *point_of(const struct site_poll *poll, struct arena *a)
 	Tm__SyncPoint *point = arena_alloc(a, sizeof(*point));
 
 	tm__sync_point__init(point);
-	point->n_seqs = point->n_versions = poll->count;
+	point->n_seqs = point->n_versions = point->n_epochs = poll->count;
 	point->seqs = arena_alloc(a, poll->count * sizeof(uint64_t));
 	point->versions = arena_alloc(a, poll->count * sizeof(uint64_t));
+	point->epochs = arena_alloc(a, poll->count * sizeof(uint64_t));
 	point->time_ms = poll->began_ms;
 	point->stamp = stamp_of(poll);
 	point->phase = TM__SITE_PHASE__SITE_RETIRED;
@@ -86,6 +87,7 @@ static Tm__SyncPoint *point_of(const struct site_poll *poll, struct arena *a)
 
 		point->seqs[i] = answer->seq;
 		point->versions[i] = answer->version;
+		point->epochs[i] = answer->epoch;
 		point->history += answer->row->history;
 		if (i == 0 || !mistake_active("standby-one-stop-counts"))
 			point->phase =

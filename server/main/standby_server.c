@@ -103,8 +103,11 @@ static void publish(struct standby_server *s)
 static void pull_once(struct standby_server *s)
 {
 	struct puller *p = &s->puller;
+	bool lacked_epochs = p->report.lacks_epochs;
 
 	(void)puller_round(p);
+	if (p->report.lacks_epochs && !lacked_epochs)
+		log_warn("a rollback of the main site may go unnoticed; upgrade and finalize it");
 	if (p->site != NULL && standby_keep_secret(s->config->data, p->site) != OK)
 		(void)g_strlcpy(p->problem, "cannot store the main site's secret",
 				sizeof(p->problem));

@@ -2,22 +2,26 @@
 
 #include "server/admin/operation.h"
 #include "server/standby/site_leaders.h"
+#include "server/standby/site_repair.h"
 #include "server/standby/site_requests.h"
 #include "server/standby/site_sessions.h"
 #include "server/standby/standby_status.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
 
 #include <semaphore.h>
 
-enum { REFRESH_MILLISECONDS = 500, REQUEST_MAX_BYTES = STANDBY_READS_MAX * 80 };
+enum { REFRESH_MILLISECONDS = 500 };
+enum { REQUEST_MAX_BYTES = MAX(STANDBY_READS_MAX * 80, MESSAGE_CHUNK_BYTES) };
 
 struct main_site {
 	const struct node *node;
 	const struct config_listens *listen;
+	struct site_repair *repair;
 	pthread_t thread;
 	bool is_started;
 	sem_t stop;
@@ -71,6 +75,8 @@ static bool update_status(struct main_site *s)
 		s->asked_ns = asked_ns;
 	}
 	pthread_mutex_unlock(&s->lock);
+	if (status != NULL)
+		site_repair_note_status(s->repair, status);
 	arena_free(&a);
 	return status != NULL;
 }
@@ -253,6 +259,7 @@ struct main_site *main_site_new(const struct node *n, const struct config *c, st
 
 	s->node = n;
 	s->listen = &c->standby.listen;
+	s->repair = site_repair_new(n);
 	s->status = &no_standby;
 	s->has_served_file = g_file_test(file_join(s->served_path, c->data, "standby-served"),
 					 G_FILE_TEST_EXISTS);
@@ -272,6 +279,7 @@ const struct node *main_site_node(const struct main_site *s)
 
 int main_site_start(struct main_site *s)
 {
+	site_repair_start(s->repair);
 	int rc = thread_start(&s->thread, watch_site, s);
 
 	s->is_started = rc == OK;
@@ -282,6 +290,7 @@ void main_site_stop(struct main_site *s)
 {
 	if (s == NULL)
 		return;
+	site_repair_stop(s->repair);
 	(void)sem_post(&s->stop);
 	if (s->is_started)
 		(void)pthread_join(s->thread, NULL);
@@ -292,6 +301,7 @@ void main_site_free(struct main_site **s)
 {
 	if (*s == NULL)
 		return;
+	site_repair_free(&(*s)->repair);
 	(void)sem_destroy(&(*s)->stop);
 	pthread_mutex_destroy(&(*s)->lock);
 	pthread_mutex_destroy(&(*s)->port_lock);

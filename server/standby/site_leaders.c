@@ -78,12 +78,18 @@ Tm__StandbyAnswer **site_read(const struct node *n, Tm__ReadStandby *const *read
 	return await_calls(&calls) ? answers : NULL;
 }
 
-Tm__StandbyAnswer *site_read_status(const struct node *n, struct arena *a)
+Tm__StandbyAnswer *site_read_one(const struct node *n, Tm__ReadStandby *read, struct arena *a)
 {
-	Tm__ReadStandby read = TM__READ_STANDBY__INIT, *reads = &read;
-	Tm__StandbyAnswer **answers = site_read(n, &reads, 1, a);
+	Tm__StandbyAnswer **answers = site_read(n, &read, 1, a);
 
 	return answers == NULL ? NULL : answers[0];
+}
+
+Tm__StandbyAnswer *site_read_status(const struct node *n, struct arena *a)
+{
+	Tm__ReadStandby read = TM__READ_STANDBY__INIT;
+
+	return site_read_one(n, &read, a);
 }
 
 bool site_poll(const struct node *n, Tm__StandbyReport *report, const bool *pauses, struct arena *a,

@@ -13,6 +13,8 @@
 /* Returns the answers in `a`, in the order of the reads, or NULL if one is missing. */
 Tm__StandbyAnswer **site_read(const struct node *n, Tm__ReadStandby *const *reads, size_t count,
 			      struct arena *a);
+/* Returns the answer in `a`, or NULL. */
+Tm__StandbyAnswer *site_read_one(const struct node *n, Tm__ReadStandby *read, struct arena *a);
 /* Returns the STATUS of partition 0, or NULL. */
 Tm__StandbyAnswer *site_read_status(const struct node *n, struct arena *a);
 /* Reads the POSITION of all partitions, and returns false if one is missing. `report` and `pauses`,

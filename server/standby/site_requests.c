@@ -12,6 +12,8 @@ enum {
 	TOKEN_VALID_SECONDS = 3600,
 	POLLS_BEFORE_PAUSE = 4,
 	POLLS_MAX = 20,
+	NEXT_CHUNK_MILLISECONDS = 100,
+	NEXT_CHUNK_POLL_MICROSECONDS = 2000,
 	STORE_SYNC_MILLISECONDS = 60 * 1000,
 };
 
@@ -116,6 +118,7 @@ static void store_sync_time(const struct site_request *r, Tm__StandbyAnswer *sta
 
 static const char *serve_point(struct site_request *r, Tm__StandbyAnswer *status)
 {
+	r->response.wanted = status->wanted;
 	store_sync_time(r, status);
 	const char *error = find_point(r);
 
@@ -142,7 +145,7 @@ static const char *serve_reads(struct site_request *r)
 
 	for (size_t i = 0; i < q->n_reads; i++)
 		if (i >= STANDBY_READS_MAX || q->reads[i]->partition >= r->node->partition_count ||
-		    q->reads[i]->pause)
+		    q->reads[i]->pause || q->reads[i]->chunk != NULL)
 			return "invalid read";
 	out->answers = arena_alloc(r->arena, q->n_reads * sizeof(Tm__StandbyAnswer *));
 	while (out->n_answers < q->n_reads && bytes < max_bytes) {
@@ -158,6 +161,31 @@ static const char *serve_reads(struct site_request *r)
 			out->answers[out->n_answers++] = answers[i];
 		}
 	}
+	return NULL;
+}
+
+/* ---- repairs (SB9) ---- */
+
+/* A repair requests one chunk after the other. Waiting for the next saves the standby a round. */
+static const char *serve_supply(struct site_request *r)
+{
+	Tm__ReadStandby read = TM__READ_STANDBY__INIT;
+
+	read.kind = TM__READ_STANDBY__KIND__SUPPLY;
+	read.chunk = r->request->chunk;
+	if (read.chunk == NULL || read.chunk->value.len > MESSAGE_CHUNK_BYTES ||
+	    !node_knows(r->node, FEATURE_STANDBY_REPAIR))
+		return "invalid chunk";
+	const Tm__StandbyAnswer *answer = site_read_one(r->node, &read, r->arena);
+	uint64_t end_ms = clock_boot_ms() + NEXT_CHUNK_MILLISECONDS;
+
+	while (answer != NULL && answer->wanted == NULL && clock_boot_ms() < end_ms) {
+		g_usleep(NEXT_CHUNK_POLL_MICROSECONDS);
+		answer = site_read_status(r->node, r->arena);
+	}
+	if (answer == NULL)
+		return SITE_UNAVAILABLE;
+	r->response.wanted = answer->wanted;
 	return NULL;
 }
 
@@ -209,6 +237,7 @@ static const char *serve(struct site_request *r)
 	case TM__STANDBY_REQUEST__KIND__POINT: return serve_point(r, status);
 	case TM__STANDBY_REQUEST__KIND__READ: return serve_reads(r);
 	case TM__STANDBY_REQUEST__KIND__PHASE: return serve_phase(r);
+	case TM__STANDBY_REQUEST__KIND__SUPPLY: return serve_supply(r);
 	case TM__STANDBY_REQUEST__KIND__CLAIM:
 	case _TM__STANDBY_REQUEST__KIND_IS_INT_SIZE: break;
 	}

@@ -46,6 +46,11 @@ json_t *standby_status_json(const Tm__StandbyAnswer *status, int64_t now_ms)
 				 "copying", (json_int_t)report->copying, "damaged",
 				 (json_int_t)report->damaged, "problem", problem);
 
+	if (report->lacks_epochs)
+		(void)json_object_set_new(
+			json, "warning",
+			json_string("a rollback of the main site may go unnoticed "
+				    "until it is upgraded and finalized"));
 	g_free(problem);
 	return json;
 }

@@ -53,6 +53,9 @@ const char *const mistake_names[] = {
 	"standby-snapshot-ahead",      /* SB4: of the point, and is installed */
 	"standby-trusts-versions",     /* SB5: the bytes of the last entry are not compared */
 	"standby-history-ignored",     /* SB5 */
+	"standby-any-epoch-fits",      /* SB5: even one that the leader does not know */
+	"standby-epoch-never-ends",    /* SB5: a copy of a running site has only part of one */
+	"standby-point-unproven",      /* SB5: its epochs are accepted without a check */
 	"standby-one-stop-counts",     /* SB7: partition 0 speaks for all */
 	"standby-stop-suffices",       /* SB7: for a promotion, although it can be canceled */
 	"standby-stamp-ignored",       /* SB7: a late request changes the phase */

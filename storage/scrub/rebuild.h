@@ -28,7 +28,8 @@ struct rebuild_losses {
 
 struct rebuild_options {
 	struct db *db;
-	const struct repair_peers *peers; /* NULL: there are no other replicas */
+	const struct repair_peers *peers;     /* NULL: there are no other replicas */
+	const struct repair_standby *standby; /* may be NULL */
 	struct kv_pacer pacer;
 	/* Sleeps, and returns false to cancel the rebuild. Its argument is pacer.data. */
 	bool (*sleep)(void *data, unsigned milliseconds);

@@ -27,6 +27,7 @@ static int salvage_locally(const struct chunk_salvage *s, struct span key, struc
 
 static int salvage_key(const struct chunk_salvage *s, struct span key, struct buf *value)
 {
+	const struct repair_standby *standby = s->o->standby;
 	bool has_asked_all = false;
 	int rc = salvage_locally(s, key, value);
 
@@ -34,7 +35,8 @@ static int salvage_key(const struct chunk_salvage *s, struct span key, struct bu
 		return SALVAGE_DONE;
 	if (rc == ERR_NO_MEMORY || rc == ERR_CLOSED)
 		return rc;
-	if (repair_search_chunk(s->o->peers, key, value, &has_asked_all) == OK) {
+	if (repair_search_chunk(s->o->peers, key, value, &has_asked_all) == OK ||
+	    (standby != NULL && standby->fetch(standby->data, key, value) == OK)) {
 		(void)s->put_row(s->data, key, buf_span(value));
 		++*s->o->fetched_rows;
 		return SALVAGE_DONE;

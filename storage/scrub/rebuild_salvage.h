@@ -24,8 +24,9 @@ enum salvage_outcome {
 	SALVAGE_UNCERTAIN, /* no copy was found, but one may still turn up */
 };
 
-/* Looks for the first chunk from *next on that the rebuilt rows name: in the old store, and on the
- * other replicas. Sets *next to its key. Returns an enum salvage_outcome, or an error. */
+/* Looks for the first chunk from *next on that the rebuilt rows name: in the old store, on the
+ * other replicas and on the standby. Sets *next to its key. Returns an enum salvage_outcome, or an
+ * error. */
 int rebuild_salvage_chunk(const struct chunk_salvage *s, struct buf *next);
 
 #endif

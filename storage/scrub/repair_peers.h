@@ -32,6 +32,15 @@ struct repair_peers {
 	char *(*answer_cold)(void *data, int kind);
 };
 
+/* The site's standby, which is the last source of a chunk. */
+struct repair_standby {
+	void *data;
+	/* Returns false if the site has none. It does not block. */
+	bool (*exists)(void *data);
+	/* Returns OK, or ERR_MISSING if the standby has not supplied the chunk. */
+	int (*fetch)(void *data, struct span key, struct buf *ret);
+};
+
 /* Sends a request. Returns NULL if there is no valid response, and otherwise a response that the
  * caller passes to repair_response_free(). */
 Tm__RepairResponse *repair_call(const struct repair_peers *peers, uint32_t node,

@@ -94,6 +94,9 @@ static int fetch_copy(struct scrubber *s, struct chunk_repair *r)
 	r->state = rc == OK && is_valid_copy(r) ? CHUNK_REPLACED
 		   : is_packed(s->o.db, r) == 1 ? CHUNK_OBSOLETE
 						: CHUNK_LOST;
+	if (r->state == CHUNK_LOST && s->standby != NULL &&
+	    s->standby->fetch(s->standby->data, r->key, &r->copy) == OK && is_valid_copy(r))
+		r->state = CHUNK_REPLACED;
 	return OK;
 }
 

@@ -54,6 +54,7 @@ struct scrubber {
 	/* Fixed. */
 	struct scrubber_options o;
 	char *dir;
+	const struct repair_standby *standby; /* may be NULL */
 
 	/* Shared. */
 	_Atomic bool stopping;
@@ -102,6 +103,7 @@ struct scrubber {
 
 /* ---- scrubber.c ---- */
 
+bool scrub_has_standby(const struct scrubber *s);
 /* Returns the pacer for all reading. It cancels work that has to make way for something urgent. */
 struct kv_pacer scrub_pacer(struct scrubber *s);
 /* Returns false if the scrubber is stopping. `scrubber` is one. */

@@ -254,6 +254,7 @@ static int run_rebuild(struct rebuild_run *run, uint64_t *fetched_rows)
 							      .blobs = run->blobs,
 							      .db = s->o.db,
 							      .peers = s->o.peers,
+							      .standby = s->standby,
 							      .pacer = pacer,
 							      .sleep = rebuild_sleep,
 							      .verify = verify_rebuilt });
@@ -376,6 +377,10 @@ static const char *obstacle_text(const struct scrubber *s, enum scrub_area area,
 		return "the disk has too little free space";
 	if (rc == ERR_IO || rc == ERR_NO_MEMORY)
 		return "the disk or the system has failed";
+	if (is_standalone && scrub_has_standby(s))
+		return area == SCRUB_BULK || s->awaits_intact_copy
+			       ? "the standby is unreachable or has no intact copy"
+			       : "the standby can supply only message bodies";
 	if (is_standalone)
 		return "a standalone node has no other replica";
 	return rc == ERR_UNSUPPORTED ? "the upgrade of the cluster is not finalized"

@@ -116,6 +116,11 @@ static void set_unlimited(struct scrubber *s, bool unlimited)
 
 /* ---- repairs ---- */
 
+bool scrub_has_standby(const struct scrubber *s)
+{
+	return s->standby != NULL && s->standby->exists(s->standby->data);
+}
+
 static bool has_given_up(const struct scrubber *s, enum scrub_area area)
 {
 	bool is_final = s->o.peers == NULL && (area == SCRUB_STATE || area == SCRUB_BULK);
@@ -289,7 +294,7 @@ static void *scrubber_run(void *data)
 	thread_be_patient(true);
 	if (kv_bulk_lacked_chunks(s->o.db->state_kv))
 		scrub_report_missing_chunks(s);
-	if (s->o.peers != NULL)
+	if (s->o.peers != NULL || scrub_has_standby(s))
 		(void)scrub_sleep(s, CONNECT_MILLISECONDS);
 	begin_paced_piece(s);
 	while (!atomic_load(&s->stopping))
@@ -327,6 +332,15 @@ void scrubber_run_now(struct scrubber *s)
 {
 	pthread_mutex_lock(&s->lock);
 	s->start_requested = s->on_request = true;
+	atomic_store(&s->has_news, true);
+	pthread_cond_broadcast(&s->changed);
+	pthread_mutex_unlock(&s->lock);
+}
+
+void scrubber_retry_bodies(struct scrubber *s)
+{
+	pthread_mutex_lock(&s->lock);
+	s->attempts[SCRUB_STATE].has_new_damage = s->attempts[SCRUB_BULK].has_new_damage = true;
 	atomic_store(&s->has_news, true);
 	pthread_cond_broadcast(&s->changed);
 	pthread_mutex_unlock(&s->lock);
@@ -399,6 +413,12 @@ struct scrubber *scrubber_new(const struct scrubber_options *o)
 	store_set_fallback(o->db->store, fetch_for_read, s);
 	store_set_suspects(o->db->store, scrub_suspects);
 	return s;
+}
+
+void scrubber_set_standby(struct scrubber *s, const struct repair_standby *standby)
+{
+	assert(!s->is_started);
+	s->standby = standby;
 }
 
 int scrubber_start(struct scrubber *s)

@@ -54,6 +54,8 @@ struct scrubber_options {
 /* Reads the file DIR/scrub. The caller owns the result, and everything in `o` outlives it.
  * Thread: main, before anything reads from the database. */
 struct scrubber *scrubber_new(const struct scrubber_options *o);
+/* `standby` outlives the thread. Thread: main, before scrubber_start(). */
+void scrubber_set_standby(struct scrubber *s, const struct repair_standby *standby);
 int scrubber_start(struct scrubber *s);
 /* Tells the thread to end, so that it does not take the node's shutdown for failed repairs. Accepts
  * NULL. */
@@ -66,6 +68,8 @@ void scrubber_free(struct scrubber **ss);
 void scrubber_set_limits(struct scrubber *s, const struct scrub_limits *limits);
 /* Starts a pass over all data from the beginning, without the limits, and retries all repairs. */
 void scrubber_run_now(struct scrubber *s);
+/* Retries the repairs of bodies, because a source of copies has returned. */
+void scrubber_retry_bodies(struct scrubber *s);
 
 /* Returns true if the replicas that damage has stopped can be expected to start again. */
 bool scrubber_is_repairing(struct scrubber *s);

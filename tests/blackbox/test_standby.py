@@ -10,10 +10,10 @@ import time
 
 import pytest
 
-from lib import erasure, jmapc
+from lib import erasure, history, jmapc
 from lib.backups import expunge, rescue
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
-                          flip_in_mail, random_mail, run_script, scrub)
+                          flip_in_mail, random_mail, run_script, scrub, write_to_files)
 from lib.cold_commands import wait_packed
 from lib.cold_stores import S3Mock, cold_section
 from lib.imapc import Lit
@@ -88,6 +88,36 @@ def erase_on_nodes(main, name):
     # Without hooks, a pass waits for up to two minutes of log to expire, and two may be needed.
     wait_until(lambda: main.admin.checked("GET", path)["nodes"][0]["done"], 400, step=0.2)
     return path
+
+
+def copy_disk(main):
+    shutil.copytree(main.data, main.path("copy"), ignore=shutil.ignore_patterns("reserve"))
+
+
+def roll_back(main):
+    """Leaves the main site stopped, and its link cut."""
+    main.link.allowance = 0
+    main.stop()
+    shutil.rmtree(main.data)
+    os.rename(main.path("copy"), main.data)
+
+
+def outrun_standby(main):
+    """Moves all logs beyond the standby's positions, truncates them, and mends the link."""
+    for _ in range(8):
+        main.admin.checked("POST", "/standby/resume")  # adds an entry to each partition
+    stored = store(main, "ann", *[SMALL] * 5)
+    erase_on_nodes(main, "eve")
+    restart(main)
+    main.link.allowance = float("inf")
+    return stored
+
+
+def has_diverged(standby):
+    now_ms = time.time() * 1000
+    wait_until(lambda: (status := standby.status())["state"] == "diverged" or
+               (status["synced_ms"] or 0) > now_ms, step=0.1)
+    return standby.status()["state"] == "diverged"
 
 
 def problems(site):
@@ -371,13 +401,10 @@ def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby
 @pytest.mark.parametrize("is_announced", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_a_standby_keeps_what_a_restored_main_site_has_lost(main, standby, is_announced):
     main.stop()
-    shutil.copytree(main.data, main.path("copy"), ignore=shutil.ignore_patterns("reserve"))
+    copy_disk(main)
     lost = store(main.start(), "ann", SMALL)
     standby.wait_synced()
-    main.link.allowance = 0
-    main.stop()
-    shutil.rmtree(main.data)
-    os.rename(main.path("copy"), main.data)
+    roll_back(main)
     if is_announced:
         subprocess.run(main.command() + ["--restored"], check=True, capture_output=True)
     stored = store(main.start(), "ann", *[SMALL] * 5)
@@ -390,6 +417,110 @@ def test_a_standby_keeps_what_a_restored_main_site_has_lost(main, standby, is_an
         standby.start().wait_synced()
     take_over(standby, "force-promote")
     assert bodies(standby.connect("ann")) == (stored if is_announced else lost)
+
+
+@pytest.mark.parametrize("case", ["plain", *(
+    pytest.param(case, marks=pytest.mark.slow)
+    for case in ("copied while running", "standby restarted", "point lost"))])
+def test_a_rollback_is_detected_after_the_logs_have_moved_on(main, standby, case):
+    if case == "copied while running":
+        main.signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, main.process.pid, os.WSTOPPED)
+        copy_disk(main)
+        main.signal(signal.SIGCONT)
+    else:
+        main.stop()
+        copy_disk(main)
+        main.start()
+    lost = store(main, "ann", SMALL)
+    assert not has_diverged(standby) and "warning" not in standby.status()
+    roll_back(main)
+    if case in ("standby restarted", "point lost"):
+        standby.kill()
+        if case == "point lost":
+            os.remove(standby.data + "/standby-point")
+        standby.start()
+    stored = outrun_standby(main.start())
+    assert has_diverged(standby)
+    if case == "point lost":
+        standby.stop()
+        standby.succeed("resync")
+        assert not has_diverged(standby.start())
+    take_over(standby, "force-promote")
+    assert bodies(standby.connect("ann")) == (stored if case == "point lost" else lost)
+
+
+@pytest.mark.ci
+def test_a_main_site_without_epochs_is_followed_with_a_warning(make_site):
+    if not with_hooks():
+        pytest.skip("the binary cannot pretend an older protocol")
+    main = make_site(env={"TIDEMARK_PROTOCOL": "10"}).start()
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_log("may go unnoticed")
+    wait_until(lambda: main.status()["state"] == "following")
+    done = run_command(main.admin, "standby", "status")
+    assert done.returncode == 0 and "may go unnoticed" in done.stderr
+    del main.env["TIDEMARK_PROTOCOL"]
+    restart(main)
+    main.admin.add("ann", PASSWORD)
+    assert not has_diverged(standby) and "warning" not in standby.status()
+
+
+@pytest.mark.slow
+def test_sites_of_release_0_14_are_upgraded_and_a_rollback_to_it_is_detected(make_site):
+    def use_release(site):
+        site.command = lambda: [released, *Site.command(site)[1:]]
+        return site
+    try:
+        released = history.program("e024e4f1", "debug")
+    except LookupError as e:
+        pytest.skip(str(e))
+    main = use_release(make_site()).start()
+    add_users(main.admin, main.connect)
+    standby = use_release(make_site()).join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    stored = []
+    for site in (standby, main):
+        assert site.stop() == 0
+        copy_disk(site)
+        del site.command
+        site.start()
+        stored += store(main, "ann", SMALL)
+        assert not has_diverged(standby) and ("warning" in standby.status()) == (site is standby)
+    roll_back(main)
+    outrun_standby(use_release(main).start())
+    assert has_diverged(standby)
+    take_over(standby, "force-promote")
+    assert bodies(standby.connect("ann")) == stored
+
+
+def test_the_main_site_repairs_bodies_when_its_standby_returns(main, standby):
+    stored = store(main, "ann", LARGE, SMALL)
+    standby.wait_synced()
+    standby.stop()
+    restart(main)
+    flip_in_mail(main.data, "bulk/*.bulk", stored[0])
+    flip_in_mail(main.data, "state/*.blob", stored[1])
+    text, _ = scrub(main.admin, "--now", code=3)
+    assert "the standby is unreachable" in text and "no other replica" not in text
+    standby.start()
+    wait_until(lambda: not main.admin.checked("GET", "/scrub")["nodes"][0]["damage"], 300, 0.2)
+    standby.stop()
+    assert bodies(main.connect("ann")) == stored and main.stop() == 0
+    assert_consistent(main.data)
+
+
+@pytest.mark.slow
+def test_a_body_that_both_sites_have_lost_does_not_stop_other_repairs(main, standby):
+    stored = store(main, "ann", LARGE, LARGE)
+    standby.wait_synced()
+    write_to_files(main.admin)
+    standby.stop()
+    for site, message in ((standby, stored[0]), (main, stored[0]), (main, stored[1])):
+        flip_in_mail(site.data, "bulk/*.bulk", message)
+    standby.start().wait_synced()
+    _, [report] = scrub(main.admin, "--now", code=3)
+    assert [message["uid"] for message in report["affected"]] == [1]
 
 
 def test_tokens_status_and_removal(main, standby, make_site):

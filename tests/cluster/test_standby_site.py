@@ -6,7 +6,8 @@ import time
 
 import pytest
 
-from lib.bitflips import append_all, bodies, random_mail
+from lib.bitflips import (LARGE, append_all, bodies, flip_in_mail, random_mail, scrub,
+                          write_to_files)
 from lib.browser import Browser
 from lib.clusters import Account
 from lib.consoles import open_as_operator
@@ -88,6 +89,25 @@ def test_a_cluster_gets_no_standby_before_it_is_finalized(make_cluster, monkeypa
     assert admin.checked("GET", "/standby") == {"state": "none"}
     status, body, _ = admin.request("POST", "/standby")
     assert status == 409 and b"finalize" in body
+
+
+@pytest.mark.ci
+def test_all_nodes_repair_a_body_that_only_the_standby_has(sites):
+    """The standby reaches only a node that does not lead partition 0."""
+    cluster, standby, links = sites
+    cluster.wait_spread()
+    leader = cluster.wait_healthy()["partitions"][0]["leader"]
+    links[leader - 1].allowance = 0
+    account, stored = cluster.account(), [random_mail(random, LARGE)]
+    append_all(cluster.connect(1, account), stored)
+    standby.start().wait_synced()
+    for node in cluster.ids():
+        write_to_files(cluster.admin(node))
+    for node in cluster.ids():
+        flip_in_mail(cluster.data(node), "bulk/*.bulk", stored[0])
+    scrub(cluster.admin(1), "--now")
+    assert all(cluster.admin(n).metrics()["tidemark_scrub_repaired_total"] for n in cluster.ids())
+    assert bodies(cluster.connect(1, account)) == stored
 
 
 @pytest.mark.slow

@@ -5,6 +5,7 @@
  * cancellation. Whenever the copy changes, it checks what a promotion would yield. */
 #include "tests/sim/lib/sim_seeds.h"
 
+#include "replication/standby/standby_epochs.h"
 #include "replication/standby/standby_rules.h"
 
 #include <assert.h>
@@ -23,12 +24,13 @@ struct entry {
 	uint64_t sum, linking_seq, row_version;
 	int64_t committed_ms; /* 0: never */
 	Tm__StandbyRow row;
+	const Tm__DirectoryRow *epochs;
 };
 
 struct leader {
 	struct entry *committed, *last;
 	uint64_t version, truncated;
-	bool is_paused;
+	bool is_paused, has_epoch;
 };
 
 struct client {
@@ -49,6 +51,8 @@ struct standby {
 	struct entry *applied[PARTITIONS], *held[PARTITIONS]; /* held NULL: it needs a snapshot */
 	Tm__SyncPoint *point, *target;
 	uint64_t history;
+	struct epoch_pos seen[PARTITIONS];
+	bool is_proven; /* the target continues `seen` */
 	bool has_diverged, has_taken_over;
 
 	struct site_poll first, second;
@@ -61,11 +65,12 @@ struct world {
 	GRand *random;
 	struct arena arena;
 	enum scenario scenario;
-	int64_t now_ms;
+	int64_t now_ms, link_returns_ms;
 	struct leader leaders[PARTITIONS];
 	struct client clients[CLIENTS];
 	struct row_write writes[WRITES_MAX];
 	struct standby standby;
+	bool knows_epochs; /* the main site is finalized for them */
 	bool has_lost;
 	unsigned points;
 	const char *failure;
@@ -130,6 +135,10 @@ static struct entry *propose(struct world *w, struct leader *l, enum kind kind)
 	e->committed_ms = 0;
 	if (is_linking(kind, &w->arena))
 		e->linking_seq = e->pos.seq.v;
+	if (w->knows_epochs && !l->has_epoch)
+		e->epochs = epochs_add(e->epochs, (struct epoch_pos){ e->pos.seq.v, e->sum },
+				       &w->arena);
+	l->has_epoch = w->knows_epochs;
 	return l->last = e;
 }
 
@@ -168,8 +177,8 @@ static void fail_over(struct world *w, struct leader *l)
 	if (below(w, 2) == 0)
 		l->last = l->committed;
 	commit(w, l);
-	l->version++;
-	l->is_paused = false;
+	l->version += w->scenario != ROLLBACK; /* that is a standalone node, which restarts */
+	l->is_paused = l->has_epoch = false;
 }
 
 static void lose_entries(struct world *w, struct leader *l)
@@ -178,6 +187,7 @@ static void lose_entries(struct world *w, struct leader *l)
 		l->committed = l->committed->previous;
 	l->last = l->committed;
 	l->truncated = MIN(l->truncated, l->last->pos.seq.v);
+	l->has_epoch = false;
 	w->has_lost = true;
 	if (w->scenario == ACCEPTED_LOSS) {
 		l->version++;
@@ -191,6 +201,11 @@ static log_seq offered(const struct leader *l)
 	return standby_offered_seq(l->committed->pos.seq, l->last->pos.seq, 0);
 }
 
+static struct epoch_pos epoch_pos_of(const struct entry *e)
+{
+	return (struct epoch_pos){ e->pos.seq.v, epochs_last(e->epochs) };
+}
+
 static Tm__StandbyAnswer *position_of(struct world *w, const struct leader *l)
 {
 	Tm__StandbyAnswer *a = arena_alloc(&w->arena, sizeof(*a));
@@ -198,6 +213,7 @@ static Tm__StandbyAnswer *position_of(struct world *w, const struct leader *l)
 	tm__standby_answer__init(a);
 	a->seq = offered(l).v;
 	a->version = entry_at(l->last, a->seq)->pos.version;
+	a->epoch = epochs_last(l->committed->epochs);
 	a->linking_seq = l->committed->linking_seq;
 	a->in_flight = l->last != l->committed;
 	a->row = &l->committed->row;
@@ -308,8 +324,39 @@ static void step_poll(struct world *w, struct standby *s, unsigned p)
 		return;
 	end_polls(w, s);
 	get_held(s, held);
-	s->has_diverged = standby_has_diverged(s->target, s->history, held);
+	s->has_diverged = standby_has_diverged(s->target, s->history, held) ||
+			  epochs_contradict_point(s->target, s->seen);
+	s->is_proven = epochs_accept_point(s->target, s->seen);
 	s->history = s->target->history;
+}
+
+/* Every read begins with this. Returns false if the standby has stopped. */
+static bool check_seen(struct world *w, struct standby *s, unsigned p)
+{
+	const struct leader *l = &w->leaders[p];
+
+	s->has_diverged = !epochs_include(l->committed->epochs, offered(l).v, s->seen[p]) ||
+			  !epoch_pos_advance(&s->seen[p], epoch_pos_of(l->committed));
+	return !s->has_diverged;
+}
+
+static void prove_target(struct world *w, struct standby *s, unsigned p)
+{
+	uint64_t epoch = s->target->epochs[p];
+
+	if (s->seen[p].epoch != epoch && check_seen(w, s, p) && s->seen[p].epoch != epoch)
+		s->target = NULL;
+	else
+		s->is_proven = epochs_accept_point(s->target, s->seen);
+}
+
+static void restart_standby(struct standby *s)
+{
+	for (unsigned p = 0; p < PARTITIONS; p++) {
+		s->held[p] = s->applied[p];
+		s->seen[p] = s->point != NULL ? epoch_pos_of_point(s->point, p)
+					      : epoch_pos_of(s->applied[p]);
+	}
 }
 
 static void fetch_entries(struct world *w, struct standby *s, unsigned p)
@@ -317,6 +364,8 @@ static void fetch_entries(struct world *w, struct standby *s, unsigned p)
 	const struct leader *l = &w->leaders[p];
 	Tm__ReadStandby read = TM__READ_STANDBY__INIT;
 
+	if (!check_seen(w, s, p))
+		return;
 	read.seq = s->held[p]->pos.seq.v;
 	read.version = s->held[p]->pos.version;
 	read.sum = s->held[p]->sum;
@@ -381,12 +430,14 @@ static void end_round(struct world *w, struct standby *s)
 
 static void step_standby(struct world *w, struct standby *s, unsigned p)
 {
-	if (s->has_diverged || s->has_taken_over)
+	if (s->has_diverged || s->has_taken_over || w->now_ms < w->link_returns_ms)
 		return;
 	if (s->target == NULL)
 		step_poll(w, s, p);
+	else if (!s->is_proven)
+		prove_target(w, s, p);
 	else if (s->held[p] == NULL)
-		s->held[p] = w->leaders[p].committed;
+		s->held[p] = check_seen(w, s, p) ? w->leaders[p].committed : NULL;
 	else if (s->held[p]->pos.seq.v < s->target->seqs[p])
 		fetch_entries(w, s, p);
 	else if (below(w, 6) == 0)
@@ -400,15 +451,20 @@ static void inject_fault(struct world *w, struct leader *l)
 	bool may_lose = w->scenario == ACCEPTED_LOSS || w->scenario == ROLLBACK;
 	unsigned fault = below(w, 8);
 
-	if (fault == 0 && w->scenario != ROLLBACK) {
+	if (fault == 0) {
 		fail_over(w, l);
-	} else if (fault <= 2 && w->scenario != ROLLBACK) {
+	} else if (fault <= 2 && (w->scenario != ROLLBACK || w->knows_epochs)) {
 		l->truncated = l->committed->pos.seq.v;
 	} else if (fault == 3) { /* the link breaks */
 		end_polls(w, &w->standby);
 		w->standby.target = NULL;
-	} else if (fault == 4 && may_lose && w->now_ms > STEPS / 2 && w->standby.point != NULL) {
+		if (below(w, 4) == 0)
+			restart_standby(&w->standby);
+	} else if (fault == 4 && may_lose && w->now_ms > STEPS / 2 && w->standby.point != NULL &&
+		   w->now_ms >= w->link_returns_ms) {
 		lose_entries(w, l);
+		if (w->scenario == ROLLBACK && below(w, 2) == 0) /* the log can move on */
+			w->link_returns_ms = w->now_ms + below(w, STEPS / 4);
 	} else if (fault == 5 && w->scenario == SWITCH && below(w, 4) == 0) {
 		cancel_switch(w);
 	} else if (fault == 6) {
@@ -445,6 +501,8 @@ static bool run_seed(uint64_t seed, char why[static SIM_WHY_BYTES])
 	struct world w = { .random = g_rand_new_with_seed((guint32)seed),
 			   .scenario = (enum scenario)(seed % SCENARIOS) };
 	struct entry empty[PARTITIONS];
+	/* Some sites never get epochs. Only their logs reveal a rollback, so they retain them. */
+	int64_t finalized_ms = below(&w, 3) == 0 ? STEPS : below(&w, STEPS / 2);
 
 	arena_init(&w.arena);
 	for (unsigned p = 0; p < PARTITIONS; p++) {
@@ -452,8 +510,10 @@ static bool run_seed(uint64_t seed, char why[static SIM_WHY_BYTES])
 		w.leaders[p] = (struct leader){ &empty[p], &empty[p], .version = 1 };
 		w.standby.applied[p] = w.standby.held[p] = &empty[p];
 	}
-	for (w.now_ms = 2; w.now_ms < STEPS && w.failure == NULL; w.now_ms++)
+	for (w.now_ms = 2; w.now_ms < STEPS && w.failure == NULL; w.now_ms++) {
+		w.knows_epochs = w.now_ms >= finalized_ms;
 		step_world(&w);
+	}
 	expect(&w, w.points > 0, "the standby has never reached a point");
 	if (w.failure != NULL)
 		(void)g_strlcpy(why, w.failure, SIM_WHY_BYTES);

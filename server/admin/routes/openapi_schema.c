@@ -426,7 +426,7 @@ static const struct named {
 	  "incomplete. `copying` counts the partitions that need a snapshot.",
 	  "state*:none|invited|copying|following|disconnected|diverged "
 	  "main_site:active|stopped|retired lag_ms:integer synced_ms:integer? copying:integer "
-	  "damaged:integer problem:string" },
+	  "damaged:integer problem:string warning:string" },
 	{ "NodeErasure",
 	  "`activity` describes for people what the node is doing or waiting for. A node that is "
 	  "not `reached` has not confirmed the erasure.",

@@ -35,7 +35,7 @@ def summary(standby: Json) -> str:
         parts.append("it has damaged data")
     if standby["main_site"] != "active":
         parts.append("the main site is " + standby["main_site"])
-    return clean("; ".join(filter(None, [*parts, standby["problem"]])))
+    return clean("; ".join(filter(None, [*parts, standby["problem"], standby.get("warning")])))
 
 
 def unreadable_lines(result: Json) -> Iterator[str]:
