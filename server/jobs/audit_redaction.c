@@ -145,6 +145,48 @@ static void add_possible_names(struct redaction *r, struct ask *a, struct span l
 	recipient_names_free(&names);
 }
 
+static void check_local_address(struct redaction *r, struct ask *a, const char *alias_of)
+{
+	const struct resolver_query parts = resolver_query_of(RESOLVE_TARGET, r->address);
+
+	r->name_count = 0;
+	add_possible_names(r, a, parts.local, parts.domain);
+	if (alias_of[0] != '\0')
+		add_possible_names(r, a, parts.local, span_str(alias_of));
+	read_possible_name(r, a);
+}
+
+static void on_unlisted_domain_log(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct redaction *r = data;
+
+	if (f->outcome != TM__OUTCOME__DONE)
+		r->job.then(r->job.data, false);
+	else if (f->n_audit > 0)
+		check_local_address(r, a, "");
+	else
+		redact_entries(r, a);
+}
+
+/* An account can be in a domain that was never added. Its deletion is then in that domain's log,
+ * whereas an outside domain has no log. */
+static void read_unlisted_domain_log(struct redaction *r, struct ask *a, struct span domain)
+{
+	char *name = domain_normalise(ask_arena(a), arena_strdup(ask_arena(a), domain));
+
+	if (name == NULL) {
+		check_local_address(r, a, "");
+		return;
+	}
+	Tm__Read *read = ask_read(a, NULL, TM__READ__WHAT_AUDIT_SCAN);
+
+	read->partition = ask_partition_of(a, domain_home(ask_arena(a), name)).v;
+	read->audit_scan->domain = name;
+	read->audit_scan->below = UINT64_MAX;
+	read->audit_scan->limit = 1;
+	ask_send_read(a, on_unlisted_domain_log, r);
+}
+
 /* A deleted domain still has a row, so its addresses count as local. */
 static void on_address_domain(void *data, struct ask *a, Tm__Outcome outcome,
 			      const Tm__DomainRow *row)
@@ -156,16 +198,10 @@ static void on_address_domain(void *data, struct ask *a, Tm__Outcome outcome,
 		r->job.then(r->job.data, false);
 		return;
 	}
-	if (row == NULL && !is_configured_domain(front_config(r->job.front), parts.domain) &&
-	    !span_is(parts.domain, r->entry->domain)) {
-		redact_entries(r, a);
-		return;
-	}
-	r->name_count = 0;
-	add_possible_names(r, a, parts.local, parts.domain);
-	if (row != NULL && row->alias_of[0] != '\0')
-		add_possible_names(r, a, parts.local, span_str(row->alias_of));
-	read_possible_name(r, a);
+	if (row == NULL && !is_configured_domain(front_config(r->job.front), parts.domain))
+		read_unlisted_domain_log(r, a, parts.domain);
+	else
+		check_local_address(r, a, row == NULL ? "" : row->alias_of);
 }
 
 /* Returns true if a callback continues the work. */

@@ -128,6 +128,25 @@ static int trim_list(struct cut *c, const struct key_parts *list, size_t *count)
 	return OK;
 }
 
+/* An erasure replaces a domain's entry to remove a name. That counts like the removal of a guest,
+ * so that a node without the account's partition rewrites its files too (ER4 in eraser.h). */
+static int detect_redaction(struct cut *c, struct key_parts list, const Tm__AuditEntry *entry)
+{
+	struct span value;
+
+	list.modseq.v = ~entry->id;
+	int rc = overlay_get(c->rows, TABLE_AUDIT, key_put(&c->key, &list), &value);
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? OK : rc;
+	const Tm__AuditEntry *old = row_audit(value, &c->arena);
+
+	if (old == NULL || strcmp(old->text, entry->text) != 0)
+		c->deletions.oldest_guest = deletion_earlier(
+			c->deletions.oldest_guest, MAX(c->when - DELETION_LAG_SECONDS, 1));
+	return OK;
+}
+
 int cut_audit_noted(struct cut *c, const Tm__AuditNoted *r)
 {
 	if (r->entry == NULL || r->entry->id == UINT64_MAX ||
@@ -145,6 +164,8 @@ int cut_audit_noted(struct cut *c, const Tm__AuditNoted *r)
 		return ERR_CORRUPT;
 	size_t count = rc == OK ? be32_get((const uint8_t *)value.at) : 0;
 
+	if (r->account == 0 && (rc = detect_redaction(c, list, r->entry)) < 0)
+		return rc;
 	if (count >= (r->account != 0 ? AUDIT_ACCOUNT_MAX_ENTRIES : AUDIT_DOMAIN_MAX_ENTRIES) &&
 	    (rc = trim_list(c, &list, &count)) < 0)
 		return rc;

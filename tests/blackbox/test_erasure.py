@@ -277,14 +277,17 @@ def test_the_audit_log_loses_the_name_of_an_erased_target(node):
     leaver, others = word + "@gone.example", ["ann+x@example.org", "bob@outside.example"]
     for domain in "example.org", "gone.example":
         ask("POST", "/domains", {"name": domain})
-    for name in leaver, word, "ann@example.org":
+    unlisted = word + "@never-added.example"
+    for name in leaver, word, unlisted, "ann@example.org":
         node.admin.add(name, "pw")
+    ask("POST", "/aliases", {"name": "sales@example.org", "targets": [unlisted]})
+    ask("DELETE", "/aliases/sales@example.org")
     ask("POST", "/aliases", {"name": "info@example.org", "targets": [leaver, *others, word]})
     ask("PUT", "/aliases/info@example.org", {"targets": [  # The entry is truncated.
         "%s+%d@gone.example" % (word, i) for i in range(20)]})
     for _ in range(100):  # a page of newer entries
         ask("PUT", "/aliases/info@example.org", {"targets": others})
-    for name in leaver, word:
+    for name in leaver, word, unlisted:
         node.admin.delete(name)
     ask("DELETE", "/domains/gone.example")
     ask("PUT", "/domains/example.org", {"catch_all": ["nobody@example.org"]})

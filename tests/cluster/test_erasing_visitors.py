@@ -1,4 +1,4 @@
-"""Until an upgrade is finalized, a guest is erased with records of the previous release."""
+"""An erasure removes what other partitions record about the account."""
 import pytest
 
 import releases
@@ -26,3 +26,20 @@ def test_a_guest_is_erased_before_the_upgrade_is_finalized(make_cluster):
     done = run_erase(cluster.admin(1), joe.name)
     assert done.returncode == 0, done.stderr
     assert not any(find(cluster.data(n), markers) for n in cluster.ids())
+
+
+@pytest.mark.ci
+def test_a_node_without_the_account_erases_its_name_from_the_audit_log(make_cluster):
+    cluster, word = make_cluster(4, partitions=4), marker()
+    admin, name = cluster.admin(1), word + "@example.org"
+    admin.add(name, "pw")
+    for n in range(8):  # The logs of these domains cover all nodes.
+        admin.checked("POST", "/aliases", {"name": "info@d%d.example" % n, "targets": [name]})
+        admin.checked("DELETE", "/aliases/info@d%d.example" % n)
+    admin.add("first", "pw")
+    admin.delete("first")
+    assert run_erase(admin, "first").returncode == 0  # No move of a partition is pending now.
+    admin.delete(name)
+    assert all(find(cluster.data(n), {"name": word}) for n in cluster.ids())
+    assert run_erase(admin, name).returncode == 0
+    assert [n for n in cluster.ids() if find(cluster.data(n), {"name": word})] == []
