@@ -112,3 +112,16 @@ def test_a_wrong_directory_or_name_is_no_success(node, tmp_path):
     saved = save(node, tmp_path / "saved")
     assert "--by-name needs --account" in rescue(node, saved, "--by-name", code=2)[0]
     assert rescue(node, saved, "--account", "jo", code=1)[1]["problems"] == ["jo"]
+
+
+@pytest.mark.ci
+def test_a_store_that_was_rebuilt_is_read_with_the_identity_of_its_node(node, tmp_path):
+    saved = save(node, tmp_path / "saved")
+    append(log_in(node), ["lost"])
+    node.stop()
+    node.start()
+    old = roll_back(node, saved, tmp_path / "old")
+    for name in "state", "bulk":
+        os.renames(old / name, old / "aside/1-replaced" / name)
+    rescue(node, old / "aside", code=1)  # Without a log, nothing proves that it is complete.
+    assert list(mails(log_in(node))[0]) == ["lost"]

@@ -79,6 +79,8 @@ def link_files(data: str, to: str, names: list[str]) -> Iterator[tuple[str, str]
 def copy_data(data: str, to: str) -> None:
     names = [name for name in os.listdir(data) if not name.startswith(OMITTED)]
     pairs = list(link_files(data, to, names))
+    if "node" not in names:  # A store that was rebuilt has only its own files in aside/.
+        pairs.append((os.path.normpath(os.path.join(data, "../../node")), os.path.join(to, "node")))
     size = sum(os.path.getsize(source) for source, _ in pairs)
     if shutil.disk_usage(to).free < size + ROOM_BYTES:
         raise Trouble("its temporary copy needs %s in %s; choose another place with --work"
