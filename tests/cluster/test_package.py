@@ -14,7 +14,7 @@ from lib.server import with_hooks
 from loads import STALL_LIMIT, Tally, subjects
 from sites import Site, program
 
-OLD, NEW = 9, 10  # protocols of the release before, and of this one
+OLD, NEW = 10, 11  # protocols of the release before, and of this one
 
 
 @pytest.fixture(scope="module")
