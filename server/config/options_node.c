@@ -1,4 +1,5 @@
 /* The options of the node itself: its directory, threads, memory and log. */
+#include "server/config/option_flaw.h"
 #include "server/config/option_tables.h"
 #include "storage/base/limits.h"
 
@@ -9,7 +10,8 @@ static const struct option rows[] = {
 	{ "data", OPTION_STRING, AT(data), .example = "/var/lib/tidemark", .required = true,
 	  .doc = "The data directory of this node. Created if it does not exist." },
 	{ "installation-record", OPTION_STRING, AT(installation_record),
-	  .example = "/var/lib/tidemark-installation/record",
+	  .example = "/var/lib/tidemark-installation/record", .flaw = option_path_flaw,
+	  .allowed = "an absolute path",
 	  .doc = "A file in which the node records its installation and role. While it exists, the "
 		 "node refuses an empty data directory, except to rejoin a cluster. Its directory "
 		 "must exist, and must not be on the disk that is mounted for the data." },

@@ -112,7 +112,8 @@ static void check_data(struct check *k, const struct config *c)
 	tell_file(k, "data", config_where(c, "data"), &why, &none);
 	(void)encryption_check(c, &why);
 	tell_file(k, "encryption", config_where(c, "encryption"), &why, &none);
-	(void)installation_check_place(c, &why);
+	if (installation_check_place(c, &why) == OK)
+		(void)installation_check_start(c, &why);
 	tell_file(k, "installation-record", config_where(c, "installation-record"), &none, &why);
 	g_free(dir);
 }

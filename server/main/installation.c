@@ -63,6 +63,24 @@ int installation_check_restore(const struct config *c, struct buf *why)
 	return ERR_DENIED;
 }
 
+/* IR4. A damaged record is not text, is very short, or still has its first or its last key. */
+static bool is_foreign_text(const char *path)
+{
+	enum { MIN_BYTES = 32 };
+	char text[256] = { 0 };
+	FILE *f = fopen(path, "re");
+
+	if (f == NULL)
+		return false;
+	size_t bytes = fread(text, 1, sizeof(text) - 1, f);
+	const char *valid_end;
+
+	(void)fclose(f);
+	(void)g_utf8_validate_len(text, bytes, &valid_end);
+	return valid_end - text >= MIN_BYTES && !g_str_has_prefix(text, "cluster ") &&
+	       strstr(text, "\nrole ") == NULL;
+}
+
 int installation_check_place(const struct config *c, struct buf *why)
 {
 	const char *path = c->installation_record;
@@ -77,6 +95,11 @@ int installation_check_place(const struct config *c, struct buf *why)
 			   g_strerror(errno));
 	else if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
 		buf_printf(why, "the installation record %s is not a regular file", path);
+	else if (is_foreign_text(path))
+		buf_printf(
+			why,
+			"%s is not an installation record; correct the option, or delete the file",
+			path);
 	else
 		return OK;
 	return ERR_DENIED;

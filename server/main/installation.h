@@ -8,6 +8,7 @@
  *   IR1  Only the record's existence decides, so a damaged or unreadable one protects as well.
  *   IR2  The record never keeps a directory with data from starting.
  *   IR3  A refusal changes no file.
+ *   IR4  If the option names a configuration or a key by mistake, that file stays as it is.
  *
  * Thread: main. */
 #ifndef SERVER_MAIN_INSTALLATION_H

@@ -177,3 +177,12 @@ def test_the_service_may_write_to_its_stores_but_starts_without_them(tmp_path):
     paths.allow_paths(SimpleNamespace(machine=m, has_systemd=True, systemctl=lambda *_: True))
     lines = (tmp_path / "etc/systemd/system/tidemarkd.service.d/paths.conf").read_text().split("\n")
     assert [x for x in lines if "mail" in x] == ['ReadWritePaths="-/mnt/old mail"']
+
+
+def test_a_restart_does_not_replace_a_missing_disk_with_the_data_and_the_record(tmp_path):
+    m, disk = Machine(str(tmp_path)), tmp_path / "disk"
+    m.config = SimpleNamespace(value=lambda _: str(disk / "mail"),
+                               installation_record=lambda: str(disk / "installation/record"))
+    with pytest.raises(Trouble, match="Mount the disk"):
+        paths.allow_paths(SimpleNamespace(machine=m, has_systemd=True))
+    assert not disk.exists()

@@ -537,3 +537,12 @@ def test_an_etcd_that_has_lost_its_disk_creates_no_other(tmp_path):
                        env=dict(os.environ, PYTHONPATH=os.path.join(ROOT, "ops", "python")),
                        stdout=subprocess.PIPE, text=True, stderr=subprocess.STDOUT, timeout=180)
     assert r.returncode == 0, r.stdout + (tmp_path / "etc/tidemark/log").read_text()[-2000:]
+
+
+def test_systemd_cannot_start_a_server_on_data_that_is_still_being_moved(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**ALONE)
+    (m.folder / "restored").mkdir()
+    m.write("restored/node", "format 1\ncluster restored\nnode 1\npartitions 8\n")
+    m.run("init --from %s/restored" % tmp_path, cut=1)
+    assert m.steps() == ["systemctl stop tidemarkd"] and m.has("restored/node")

@@ -69,6 +69,7 @@ def begin_alone(node: Node, said: Said) -> None:
     machine = node.machine
     install_service(node.services)
     if said.from_data:
+        node.stop_retries()
         take_over(machine, said)
     if not os.path.exists(machine.config.path):
         machine.begin_configuration()
@@ -139,6 +140,7 @@ def begin_cluster(node: Node, said: Said) -> None:
     machine = node.machine
     install_all(node.services)
     if said.from_data:
+        node.stop_retries()
         take_over(machine, said)
     partitions = make_identity(machine, said.partitions)
     MachineCertificates(machine, said.advertise).make()

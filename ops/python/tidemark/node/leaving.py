@@ -45,9 +45,10 @@ def forget_cluster(services: Services, keep_configuration: bool = False,
         services.end("tidemark-members")
     services.end("tidemarkd")
     services.end("tidemark-etcd")
-    if not keep_configuration:  # Otherwise, the machine's next role updates the record.
-        with suppress(FileNotFoundError):
-            os.remove(machine.config.installation_record())
+    # With the configuration, the record stays too, and the machine's next role updates it.
+    if not keep_configuration and machine.config.installation_record():
+        with suppress(Trouble):  # The server has printed the reason.
+            machine.run_once("--forget-installation")
     remove(machine.file("cluster"))
     if not keep_data:
         put_data_aside(machine)

@@ -125,6 +125,12 @@ class Node(ApiNode):
         except Trouble:
             return False
 
+    def stop_retries(self) -> None:
+        """systemd restarts a server that refuses its empty directory, and so would start it on
+        files that are still arriving."""
+        if not self.runs():
+            self.services.stop("tidemarkd")
+
     def start(self) -> None:
         allow_paths(self.services)
         self.services.start("tidemarkd")
