@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 from pathlib import Path
 from unittest import mock
 
@@ -11,6 +12,7 @@ import pytest
 from lib.backups import Place, append, mails
 from lib.erasure import run_erase
 from lib.standbys import LISTEN, Link, Site, run_command, standby_port
+from lib.waiting import wait_until
 from tidemark.backup import everything
 from tidemark.backup.abandoned import Membership
 from tidemark.backup.unfinished import whole_or_nothing
@@ -78,6 +80,11 @@ def test_a_useless_place_for_the_record_is_reported(place, tmp_path):
     for inside in server.data + "/record", str(tmp_path / "link/record"):
         done = run_once(server, "--check", TIDEMARKD_INSTALLATION_RECORD=inside)
         assert done.returncode == 1 and "must be outside the data directory" in done.stderr
+    assert "absolute" in run_once(server, "--check", TIDEMARKD_INSTALLATION_RECORD="record").stderr
+    assert "is empty, but" in run_once(server, "--check",
+                                       TIDEMARKD_DATA=str(tmp_path / "typo")).stderr
+    done = run_once(server, "--forget-installation", TIDEMARKD_INSTALLATION_RECORD=server.config)
+    assert "is not an installation record" in done.stderr and os.path.exists(server.config)
     assert "--found-cluster requires" in run_once(server, "--fo").stderr
     server.env["TIDEMARKD_INSTALLATION_RECORD"] = str(tmp_path / "missing/record")
     assert "cannot write the installation record" in run_once(server, "--check").stderr
@@ -184,6 +191,35 @@ def test_superseded_backups_are_deleted_without_force(place):
     with Share(os.path.join(place.vault, old)).locked(False):
         assert "in use" in place.ops("backup", "--forget", old, code=1)[0]
     place.ops("backup", "--forget", old)
+
+
+@pytest.mark.ci
+def test_an_old_site_that_still_makes_backups_does_not_displace_the_new_one(place):
+    server, standby = place.server, Site()
+    link = Link(lambda: standby_port(server.logs))
+    place.ops("backup")
+    try:
+        standby.join(server.admin, [link]).start().wait_synced()
+        standby.stop()
+        standby.succeed("switch")
+        done = run_command(standby.start().admin, "backup", "--to", place.vault)
+    finally:
+        standby.remove()
+        link.close()
+    made = json.loads(done.stdout)
+    new = made["share"]
+    wait_until(lambda: time.time() > made["time"] + 1)
+    place.ops("backup")
+    assert "--cluster " + new[-8:] in place.ops("restore", "--to", server.path("to"), code=1)[0]
+    assert "is retired" in place.ops("backup", "--forget", new, "--force", code=1)[0]
+    server.admin.checked("POST", "/standby/resume", {"force": True})  # as after a promotion
+    assert "only copy" in place.ops("backup", "--forget", new, code=1)[0]
+
+
+def test_a_standby_does_not_count_the_backups_of_its_main_site_as_abandoned():
+    share = Share("node1-0123abcd")
+    share.times = lambda: [10, 30]
+    assert [Membership("", "other", [], at).is_abandoned(share) for at in (20, 40)] == [False, True]
 
 
 def test_clusters_of_one_lineage_are_one_installation():

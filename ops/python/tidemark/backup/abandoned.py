@@ -3,6 +3,7 @@ these keep erased accounts until the operator deletes them. They may also be the
 server, so nothing deletes them automatically."""
 from __future__ import annotations
 
+import math
 import os
 import re
 import shlex
@@ -29,11 +30,12 @@ class Membership:
     data: str
     cluster: str
     nodes: list[Json]
+    standby_since: float = math.inf  # Later backups are those of its main site.
 
     def is_abandoned(self, share: Share) -> bool:
         """A node with a higher id than all known ones may have just joined."""
         found = SHARE_NAME.fullmatch(share.name)
-        if found is None:
+        if found is None or max(share.times(), default=0) > self.standby_since:
             return False
         states, node = {n["id"]: n.get("state") for n in self.nodes}, int(found[1])
         return not self.cluster.startswith(found[2]) or (
@@ -45,13 +47,24 @@ class Membership:
         return [share for share in shares if self.is_abandoned(share)]
 
 
+def is_retired(admin: Admin) -> bool:
+    try:
+        return bool(admin.get("/standby").get("main_site") == "retired")
+    except Trouble:
+        return False
+
+
 def membership_of(admin: Admin) -> Membership:
     try:
         data = os.path.dirname(admin.get("/copy")["directory"])
     except AdminError as e:
         if "is a standby" not in str(e) or not (machine := Machine()).is_standby():
             raise
-        return Membership(machine.data, machine.data_says("cluster"), [])
+        return Membership(machine.data, machine.data_says("cluster"), [],
+                          os.path.getmtime(os.path.join(machine.data, "standby")))
+    if is_retired(admin):
+        raise Trouble("this site is retired, and does not know which nodes are in use; run the "
+                      "command at the active site")
     report = admin.get("/cluster")
     return Membership(data, report["cluster"], report.get("nodes", []))
 
@@ -108,13 +121,15 @@ def warn_of_abandoned(shares: list[Share] | None) -> None:
 
 def is_superseded(share: Share, vault: Vault, members: Membership) -> bool:
     """Returns whether the directory has later, complete backups of all partitions of the same
-    installation."""
+    installation. Another cluster that was backed up during the same period is no successor: it may
+    be the old site of a promoted standby."""
     last = share.newest()
     if last is None:
         return not share.times()
     later = [run for other in vault.shares()
              if not members.is_abandoned(other) and (run := other.newest()) is not None
              and run.lineage == last.lineage and run.time > last.time and other.is_whole(run.time)
+             and (run.cluster == last.cluster or other.times()[0] > last.time)
              and (audit := audit_of(other, run.time)) is not None and audit.is_complete()]
     present = {n["id"] for n in members.nodes if n.get("state") != "removed"}
     return any(run.missing == 0 for run in later) or (
@@ -133,7 +148,7 @@ def forget(vault: Vault, admin: Admin, name: str, is_forced: bool) -> int:
     with share.locked(True):
         if not is_forced and not is_superseded(share, vault, members):
             raise Trouble("%s may have the only copy of its mail, because this directory has no "
-                          "later complete backup of the same installation; pass --force to "
+                          "complete backup of a node that has replaced it; pass --force to "
                           "delete it" % share.path)
         count = len(share.times())
         with suppress(FileNotFoundError):  # first, so that no restore finds a part of a backup

@@ -105,18 +105,35 @@ def installations_of(parts: list[Part]) -> list[Part]:
     return list(first.values())
 
 
+def successors_of(newest: Part, parts: list[Part]) -> list[Part]:
+    """Returns the backups of the installation's clusters that began later than that of `newest`.
+    The old site of a standby that has taken over may still be making backups."""
+    def began(cluster: str) -> int:
+        return min((at for p in parts if p.run.cluster == cluster for at in p.share.times()),
+                   default=0)
+    return [p for p in parts if p.run.lineage == newest.run.lineage
+            and began(p.run.cluster) > began(newest.run.cluster)]
+
+
 def choose_cluster(parts: list[Part], wanted: str, has_time: bool) -> Run:
     """Returns the newest run of the cluster to restore. A reinstalled server, or one that started
     without its disk, is another installation, and its empty backups are the newest."""
     matching = installations_of([p for p in parts if p.run.cluster.startswith(wanted.lower())])
-    if len(matching) == 1 or (has_time and not wanted):
+    successors = [] if wanted else successors_of(parts[0], parts)
+    if (len(matching) == 1 and not successors) or (has_time and not wanted):
+        for part in successors[:1]:
+            say("warning: this backup may be of a retired site; for the newer site, restore again "
+                "with --cluster " + part.run.cluster[:8])
         return matching[0].run
-    for part in installations_of(parts):
+    for part in installations_of(parts) + successors:
         say("--cluster %s: the newest backup is from %s, and has %s (%s)" % (
             part.run.cluster[:8], time_text(part.run.time), size_text(part.size), part.share.path))
     if not matching:
         raise Trouble("there is no backup of the cluster '%s'%s; choose one of those above"
                       % (wanted, " from that time" * has_time))
+    if successors:
+        raise Trouble("two sites of this installation were backed up in the same period, and the "
+                      "newest backup may be of a retired one; choose one with --cluster")
     raise Trouble("there are backups of several installations, and the newest may be of an empty, "
                   "reinstalled server; choose one with --cluster")
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tidemark.admin import Json
+from tidemark.backup.abandoned import is_retired
 from tidemark.cli.parser import Given
 from tidemark.machine import Machine, as_user, make_folder, read, write
 from tidemark.messages import Trouble, Usage, print_json, say
@@ -37,13 +38,6 @@ def run_action(machine: Machine, action: str, stdin: str = "") -> Json:
 
 # ---- joining
 
-def is_retired(node: Node) -> bool:
-    try:
-        return bool(node.admin.get("/standby").get("main_site") == "retired")
-    except Trouble:
-        return False
-
-
 def make_room(node: Node) -> None:
     """Ends the machine's previous role. Its data is moved, and never deleted."""
     if node.machine.is_node():
@@ -55,7 +49,7 @@ def make_room(node: Node) -> None:
 
 def register(node: Node, said: Said) -> None:
     machine = node.machine
-    if (machine.data_says("node") or node.runs()) and not is_retired(node):
+    if (machine.data_says("node") or node.runs()) and not is_retired(node.admin):
         raise Trouble("this machine has its own mail, and is not a running site that a switch has "
                       "retired. If you no longer need that mail here, first run: systemctl stop "
                       "tidemarkd; mv %s %s.old" % (machine.data, machine.data))
@@ -66,6 +60,7 @@ def register(node: Node, said: Said) -> None:
     make_room(node)
     say("installing the service")
     (install_all if said.advertise else install_service)(node.services)
+    node.stop_retries()
     machine.begin_configuration()
     machine.config.add_domains(said.domains)
     jmap.configure(machine.config, said)

@@ -30,7 +30,7 @@ COMMAND = Command(
                   which never expire. NODE is its subdirectory in DIR, as `ops/status` names it.
                   The server must be running.""", options.nonempty, yields=True),
            Option("--force", "", """With --forget: delete them although DIR has no later complete
-                  backup of the same installation.""", yields=True),
+                  backup of a node that has replaced it.""", yields=True),
            ADMIN),
           """The last line on stdout is JSON:
           {"time":..,"bytes":..,"new":..,"removed":..,"share":..,
