@@ -245,7 +245,8 @@ class DamagedPartitions(Trouble):
 
 
 def wait_ready(here: Server, process: subprocess.Popen[bytes], log: str) -> None:
-    end, status = time.monotonic() + START_SECONDS, {}
+    end = time.monotonic() + START_SECONDS
+    status: dict[str, Any] = {}
     while process.poll() is None and time.monotonic() < end and not status.get("stopped"):
         with suppress(Trouble):
             status = here.admin.get("/status")
