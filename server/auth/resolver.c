@@ -53,6 +53,9 @@ static const struct refusal
 	disabled = { RESOLVER_REFUSED, "550 5.2.1", "account disabled", "the account is disabled" },
 	deferred = { RESOLVER_REFUSED, "450 4.2.1", "the domain is suspended, try again later",
 		     "the domain is suspended" },
+	restoring = { RESOLVER_REFUSED, "450 4.2.1",
+		      "the account is being restored, try again later",
+		      "the account is being restored" },
 	rejected = { RESOLVER_REFUSED, "550 5.2.1", "the domain is suspended",
 		     "the domain is suspended" },
 	loop = { RESOLVER_REFUSED, "550 5.4.6", "alias loop", "the aliases form a loop" },
@@ -313,6 +316,8 @@ static void take_account(struct resolver *r, const Tm__ReadFrame *f, const char 
 	}
 	if (is_stopped_by(r, f->account->suspended) || ask_userdb_first(r, f, detail))
 		return;
+	if (f->account->restoring && r->query.purpose != RESOLVE_TARGET && !is_for_sender(r))
+		r->hop.is_deferred = true; /* Its filters may still be missing. */
 	r->has_active_account = r->has_active_account || !r->hop.is_deferred;
 	if (is_new(r, "account", f->account->name)) {
 		const Tm__AccountRow *row = arena_copy_message(&r->arena, &f->account->base);
@@ -658,9 +663,11 @@ static void finish_queue(struct resolver *r)
 	if (r->has_active_account || r->result.outside_count > 0) {
 		finish(r, NULL);
 	} else if (r->result.account_count > 0) {
+		const struct refusal *why = r->accounts[0].row->restoring ? &restoring : &deferred;
+
 		r->result.is_deferred = true;
-		r->result.why = deferred.why;
-		finish(r, r->query.keeps_deferred ? NULL : &deferred);
+		r->result.why = why->why;
+		finish(r, r->query.keeps_deferred ? NULL : why);
 	} else {
 		finish(r, r->refusal != NULL ? r->refusal : &unknown);
 	}

@@ -20,6 +20,7 @@
 #include "server/main/standby_commands.h"
 #include "server/main/standby_server.h"
 #include "server/main/store_check.h"
+#include "server/main/stored_settings.h"
 #include "server/main/verify_copy.h"
 #include "storage/backup/changes.h"
 #include "storage/backup/merge.h"
@@ -96,9 +97,12 @@ static const char usage[] =
 	"       tidemarkd --config FILE --verify-packs\n"
 	"                   used by `tidemark restore`: ask the object stores for the packs of\n"
 	"                   a stopped server's data directory\n"
+	"       tidemarkd --config FILE --get-settings\n"
+	"                   used by `tidemark restore`: print all settings and keys of accounts\n"
+	"                   and domains in a stopped server's data directory, as lines of JSON\n"
 	"       tidemarkd --config FILE --passwords\n"
-	"                   used by `tidemark restore`: print the password hashes and second\n"
-	"                   factors in a stopped server's data directory, as lines of JSON\n";
+	"                   print the password hashes and second factors in a stopped server's\n"
+	"                   data directory, as lines of JSON\n";
 
 static const char usage_options[] =
 	"Environment variables override the file: TIDEMARKD_LOG_LEVEL sets log.level, and so on.\n"
@@ -131,7 +135,7 @@ struct options {
 	unsigned nodes, partitions, node, above, until;
 	guint64 last_entry;
 	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
-	bool verify_packs, found_cluster, forget_installation;
+	bool verify_packs, found_cluster, forget_installation, get_settings;
 	struct server_options server;
 };
 
@@ -211,6 +215,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'w': o->whole = true; return true;
 	case 'K': o->verify_packs = true; return true;
 	case 'G': o->forget_installation = true; return true;
+	case 'g': o->get_settings = true; return true;
 	case 'W': o->passwords = true; return true;
 	case 'V': o->version = true; return true;
 	case 'h': o->help = true; return true;
@@ -250,6 +255,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "merge", required_argument, NULL, 'm' },
 		{ "whole", no_argument, NULL, 'w' },
 		{ "verify-packs", no_argument, NULL, 'K' },
+		{ "get-settings", no_argument, NULL, 'g' },
 		{ "passwords", no_argument, NULL, 'W' },
 		{ "accept-loss", no_argument, NULL, 'a' },
 		{ "repair-names", no_argument, NULL, 'n' },
@@ -478,7 +484,7 @@ static int merge(const struct config *config, const char *dir)
 	return end(rc, &why);
 }
 
-static int print_passwords(const struct config *config)
+static int print_stored(const struct config *config, int (*print)(struct db *db))
 {
 	struct db_options d = { .dir = config->data, .must_exist = true };
 	struct db *db = NULL;
@@ -486,7 +492,7 @@ static int print_passwords(const struct config *config)
 	int rc = db_open(&d, &db, &why);
 
 	if (rc == OK)
-		rc = passwords_print(db);
+		rc = print(db);
 	db_close(&db);
 	return end(rc, &why);
 }
@@ -648,17 +654,18 @@ int main(int argc, char **argv)
 		return bad_usage("--config FILE is required, unless TIDEMARKD_DATA is set");
 	if (load(o.config, &config) != OK)
 		return EXIT_FAILURE;
-	int status = o.print_config                       ? print_config(&config)
-		     : o.dns_domain != NULL               ? print_dns_records(&config, o.dns_domain)
-		     : o.check                            ? check(&config, o.config)
-		     : o.replay != NULL                   ? replay(&config, &o)
-		     : o.merge != NULL                    ? merge(&config, o.merge)
-		     : o.standby != NULL                  ? change_standby(&config, o.standby)
-		     : o.found_cluster                    ? found_with_data(&config)
-		     : o.forget_installation              ? forget_installation(&config)
-		     : o.passwords                        ? print_passwords(&config)
-		     : o.verify_packs                     ? pack_audit_main(&config)
-		     : o.restored                         ? mark_restored(&config, &o)
+	int status = o.print_config          ? print_config(&config)
+		     : o.dns_domain != NULL  ? print_dns_records(&config, o.dns_domain)
+		     : o.check               ? check(&config, o.config)
+		     : o.replay != NULL      ? replay(&config, &o)
+		     : o.merge != NULL       ? merge(&config, o.merge)
+		     : o.standby != NULL     ? change_standby(&config, o.standby)
+		     : o.found_cluster       ? found_with_data(&config)
+		     : o.forget_installation ? forget_installation(&config)
+		     : o.passwords           ? print_stored(&config, passwords_print)
+		     : o.get_settings        ? print_stored(&config, stored_settings_print)
+		     : o.verify_packs        ? pack_audit_main(&config)
+		     : o.restored            ? mark_restored(&config, &o)
 		     : o.create != NULL || o.join != NULL ? set_up(&config, &o)
 							  : run(&config, &o);
 	config_free(&config);

@@ -1,5 +1,5 @@
-/* passwords.h: tidemarkd --passwords: with what people log in, out of a copy of a data directory:
- * `tidemark restore` makes accounts with it that are gone. A line of JSON for each account:
+/* passwords.h: tidemarkd --passwords: with what people log in, out of a copy of a data directory.
+ * A line of JSON for each account:
  *
  *	{"name":"joe", "hash":"{SCRAM-SHA-256}..", "app_passwords":[{"name":"phone", "hash":".."}]}
  *

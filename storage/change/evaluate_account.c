@@ -7,6 +7,7 @@
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
+#include "storage/change/evaluate_restore.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
 
@@ -36,6 +37,8 @@ static void take_settings(Tm__AccountRow *row, const Tm__AccountRow *settings)
 	row->commands_max = settings->commands_max;
 	row->traffic_max = settings->traffic_max;
 	row->keep_deleted = settings->keep_deleted;
+	if (settings->origin[0] != '\0')
+		restore_close_account(row, settings->origin);
 }
 
 static void record_quota(struct evaluation *e, const struct account *a, const struct quota *q)
@@ -100,6 +103,8 @@ enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAcc
 
 	if ((op->hash[0] != '\0' && !eval_knows(e, FEATURE_LOGINS)) ||
 	    (op->name[0] != '\0' && !eval_knows(e, FEATURE_ALIASES)) ||
+	    (op->settings != NULL && op->settings->origin[0] != '\0' &&
+	     !eval_knows(e, FEATURE_RESTORE_SETTINGS)) ||
 	    ((op->limits != NULL || op->settings != NULL) && !eval_knows(e, FEATURE_DOMAINS)))
 		return too_early(e);
 	if (a->state == ACCOUNT_LOADING) {
@@ -181,6 +186,10 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	    ((op->set_commands_max || op->set_traffic_max) && !eval_knows(e, FEATURE_PACE)) ||
 	    (logins_are_new(op) && !eval_knows(e, FEATURE_LOGINS)))
 		return too_early(e);
+	if (a->row->restoring && !op->set_keep_deleted) /* RV1 */
+		return evaluated(
+			e, TM__OUTCOME__DOMAIN_REFUSES,
+			"The account is being restored; repeat `tidemark restore --into` first");
 	Tm__Record *r = changed_account(e, a);
 	Tm__AccountRow *row = r->account_changed->row;
 	Tm__Outcome outcome = TM__OUTCOME__DONE;

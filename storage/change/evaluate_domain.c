@@ -12,6 +12,7 @@
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_restore.h"
 #include "storage/change/evaluate_sending.h"
 
 #include <assert.h>
@@ -169,7 +170,8 @@ static enum evaluated add_domain(struct evaluation *e, const Tm__DomainRow *form
 
 	d->number++;
 	d->revision++;
-	d->created = e->now;
+	d->restoring = op->restored != NULL;
+	d->created = d->restoring ? op->restored->created : e->now;
 	return set_domain(e, d, op);
 }
 
@@ -230,6 +232,8 @@ enum evaluated evaluate_change_domain(struct evaluation *e, const Tm__ChangeDoma
 		return rc;
 	Tm__DomainRow *d = find_domain(e, op->name);
 
+	if (op->restored != NULL && !eval_knows(e, FEATURE_RESTORE_SETTINGS))
+		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	op = arena_copy_message(e->arena, &op->base); /* the result points into it */
 	if (op->action == TM__CHANGE_DOMAIN__ACTION__ADD)
 		return add_domain(e, d, op);
@@ -241,6 +245,10 @@ enum evaluated evaluate_change_domain(struct evaluation *e, const Tm__ChangeDoma
 		return begin_deletion(e, d);
 	if (d->state == TM__DOMAIN_STATE__DOMAIN_DELETING)
 		return refuse_op(e, "The domain is being deleted");
+	if (op->action == TM__CHANGE_DOMAIN__ACTION__RESTORE)
+		return restore_domain_row(d, op->restored)
+			       ? put_domain(e, d, NULL)
+			       : refuse_op(e, "The domain is not being restored from this backup");
 	if (op->action == TM__CHANGE_DOMAIN__ACTION__SUSPEND)
 		return suspend_domain(e, d, op->suspension);
 	return set_domain(e, d, op);

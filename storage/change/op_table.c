@@ -9,6 +9,7 @@
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
+#include "storage/change/evaluate_restore.h"
 #include "storage/change/evaluate_sending.h"
 
 #include <stdlib.h>
@@ -73,6 +74,7 @@ static bool account_change_frees_space(const Tm__ChangeAccount *op)
 static bool domain_change_frees_space(const Tm__ChangeDomain *op)
 {
 	return op->action != TM__CHANGE_DOMAIN__ACTION__ADD &&
+	       op->action != TM__CHANGE_DOMAIN__ACTION__RESTORE &&
 	       op->action != TM__CHANGE_DOMAIN__ACTION__SET;
 }
 
@@ -140,6 +142,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_create_account(e, op->create_account)) \
 	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, account_change_frees_space(op->change_account), \
 	  NO_STEP, evaluate_change_account(e, op->change_account)) \
+	X(RESTORE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_restore_account(e, op->restore_account)) \
 	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
 	  evaluate_change_names(e, op->change_names)) \
 	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, !op->change_factor->by_operator, NO_STEP, \

@@ -16,6 +16,7 @@ RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
 SECOND_FACTOR = {"secret": "A" * 27 + "=", "recovery_hashes": ""}
 SECURE = "POST /accounts/{name}/secure"
+SETTINGS = "PUT /accounts/{name}/settings"
 GUEST = "share-guest@" + DOMAIN
 
 # Valid bodies for the routes that need one. None of them changes the cluster.
@@ -42,6 +43,7 @@ BODIES = {
     "PUT /accounts/{name}/second-factor": SECOND_FACTOR,
     RESTORE: {"uids": "1"},
     SECURE: {"password": "pw"},
+    SETTINGS: {"content": {"row": {"origin": "1-2-3"}}},
     "PUT /chunks/{name}/{id}": {"size": 1, "content": "eA=="},
     "POST /aliases": {"name": "{name}", "targets": ["joe@elsewhere.example"]},
     "PUT /aliases/{name}": {"targets": ["joe@elsewhere.example"]},
@@ -144,6 +146,8 @@ class Route(Row):
             yield "quota", "test_console.py restores into an account that is over quota."
             yield "reused_name", "The route stores only mail, which is deleted with the account."
             yield "full_disk", "The route sends a MOVE, which op_table.c allows on a full disk."
+        if self.route == SETTINGS:
+            yield "sender", "Only the operator can call it, who may assign any address."
         if "/chunks/" in self.route:
             yield "quota", "The route only replaces the bytes of a message that exists."
             yield "full_disk", "The route needs a message; op_table.c refuses it on a full disk."
@@ -214,6 +218,8 @@ class Route(Row):
         status = self.call(site, user.name)
         if self.scope == "domain" and self.route in refused:
             assert status == 403
+        elif self.route == SETTINGS:  # It changes only an account that is being restored.
+            assert status == 409
         else:
             assert status == 409 if self.route == "POST /accounts" else status < 300, status
         if status < 300 and self.route in ("DELETE /accounts/{name}",
@@ -234,9 +240,11 @@ class Route(Row):
         new = settings_of(site, user)
         assert site.deliver(user) == 250
         user.imap("CREATE Private")
+        if self.route == SETTINGS:
+            assert self.call(site, user.name) == 409
         for route in [self.route] if self.changes else ROUTES:
             if (route.startswith(("PUT /accounts/", "POST /accounts/")) and
-                    route not in (ERASE, RESTORE)):
+                    route not in (ERASE, RESTORE, SETTINGS)):
                 assert request(site, route, self.scope if self.changes else "all",
                                user.name)[0] < 300
         deleter, creator = (self.scope if self.route == route else "all"

@@ -23,7 +23,6 @@ from lib.traces import trace
 from lib.variants import slow
 from lib.waiting import let_time_pass, wait_until
 from tidemark.backup import words
-from tidemark.backup.anew import passwords_in
 from tidemark.backup.audit import Audit, save_audit
 from tidemark.backup.back import Known, known
 from tidemark.backup.everything import Merging, Part
@@ -184,7 +183,7 @@ def test_a_deleted_account_is_restored_with_its_second_factor(place):
     place.server.admin.delete("joe")
     place.ops("restore", "joe", "--into")
     assert place.server.stop() == 0
-    restored = passwords_in(binary(), place.server.data)["joe"]
+    restored = json.loads(subprocess.check_output([*place.server.command(), "--passwords"]))
     assert restored["hash"] and restored["second_factor"] == factor
     place.server.start()
 

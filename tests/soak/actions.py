@@ -166,14 +166,20 @@ class Operator(threading.Thread):
         self.tally.count("action backup")
 
     def delete_and_restore(self, user):
+        """The clients also rely on the restored alias, filter and rights."""
+        def settings(node, _):
+            return [node.admin.checked("GET", page) for page in (
+                "/accounts/%s/limits" % user.name, "/accounts/%s/keep-deleted" % user.name,
+                "/aliases/" + user.alias)]
+        self.ask("PUT", "/accounts/%s/limits" % user.name, {"traffic": next(self.numbers) << 40})
+        before = self.insist(settings)
         self.back_up()
         self.ask("DELETE", "/accounts/" + user.name, done=[404])
         self.insist(lambda node, _: self.site.command(
             node, "restore", user.name, "--into", "--from", self.backups, "--insecure",
             "--server", "%s:%d" % (node.host, node.ports["imap"])))
-        self.ask("PUT", "/aliases/" + user.alias, {"targets": [user.name]})
-        self.ask("PUT", "/accounts/%s/keep-deleted" % user.name, {"days": 1})
-        self.share(user.host)  # The restored account is a new guest.
+        after = self.insist(settings)
+        require(after == before, "a restore has changed the settings %r to %r", before, after)
         self.signed_out(user)
 
     # ---- erasure

@@ -567,6 +567,20 @@ static const Tm__OpResult *apply_domain_op(void)
 	return op(TM__OP__WHAT_APPLY_DOMAIN, &a);
 }
 
+/* The op needs an account that is being restored. */
+static const Tm__OpResult *restore_account_op(void)
+{
+	static char origin[] = "1-0-1";
+	Tm__AccountRow row = TM__ACCOUNT_ROW__INIT;
+	Tm__CreateAccount create = TM__CREATE_ACCOUNT__INIT;
+	Tm__RestoreAccount restore = TM__RESTORE_ACCOUNT__INIT;
+
+	row.origin = origin;
+	create.settings = restore.row = &row;
+	ck_assert_int_eq(op(TM__OP__WHAT_CREATE_ACCOUNT, &create)->outcome, TM__OUTCOME__DONE);
+	return op(TM__OP__WHAT_RESTORE_ACCOUNT, &restore);
+}
+
 static const Tm__OpResult *change_factor_op(void)
 {
 	uint8_t secret[TOTP_SECRET_BYTES] = { 0 };
@@ -697,6 +711,7 @@ static const struct line {
 	{ TM__OP__WHAT_APPLY_DOMAIN, apply_domain_op, NONE },
 	{ TM__OP__WHAT_WITHDRAW, withdraw_op, NONE },
 	{ TM__OP__WHAT_DELETE_ACCOUNT, delete_account_op, GONE },
+	{ TM__OP__WHAT_RESTORE_ACCOUNT, restore_account_op, DRAWS }, /* for its new INBOX */
 };
 enum { LINES = sizeof(lines) / sizeof(lines[0]) };
 

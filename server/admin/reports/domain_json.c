@@ -63,6 +63,8 @@ json_t *domain_json(const Tm__DomainRow *d)
 		(int)domain_has_work(d));
 
 	g_free(unicode);
+	if (d->restoring)
+		(void)json_object_set_new(j, "restoring", json_true());
 	if (d->state == TM__DOMAIN_STATE__DOMAIN_DELETING)
 		(void)json_object_set_new(
 			j, "deletion",

@@ -79,6 +79,15 @@ static bool take_other(const char *key, const json_t *j, struct arena *arena, Tm
 	return is_valid;
 }
 
+static bool take_origin(const char *key, const json_t *j, struct arena *arena, Tm__CreateAccount *c)
+{
+	(void)key;
+	if (json_string_length(j) == 0 || json_string_length(j) > ACCOUNT_NAME_MAX_BYTES)
+		return false;
+	c->settings->origin = arena_strdup(arena, span_str(json_string_value(j)));
+	return true;
+}
+
 static const struct account_setting {
 	const char *key, *expected;
 	bool is_operators; /* as the route of the same name is (user.c) */
@@ -91,6 +100,7 @@ static const struct account_setting {
 	{ "blocked", "a one-line reason, or null", false, take_access },
 	{ "networks", "a list of networks, such as 192.0.2.0/24", false, take_access },
 	{ "names", "\"/\", \".\", \"INBOX/\", \"INBOX.\" or null", false, take_other },
+	{ "origin", "a short text that identifies the deleted account", true, take_origin },
 	{ "keep_deleted", "a number of days, or null", false, take_other },
 };
 

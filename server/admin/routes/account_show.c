@@ -140,6 +140,10 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "partition", json_integer(router_partition(router, s->pending->key).v));
 	set(s, "id", json_integer((json_int_t)row->id));
 	set(s, "created", json_integer(row->created));
+	if (row->origin[0] != '\0') {
+		set(s, "origin", json_string(row->origin));
+		set(s, "restoring", json_boolean(row->restoring));
+	}
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
 	set(s, "password_set", admin_json_or_null(row->password_set));
 	set(s, "password_set_by", audit_person_json(row->password_set_by));

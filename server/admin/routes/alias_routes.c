@@ -26,8 +26,9 @@ struct alias_request {
 	struct admin_user user;
 	enum alias_action action;
 	Tm__NameRow row;
-	uint64_t version; /* of the stored row */
-	size_t bound;     /* targets that have been looked up */
+	Tm__NameRow retained; /* the addresses of stored targets that a PUT leaves as they are */
+	uint64_t version;     /* of the stored row */
+	size_t bound;         /* targets that have been looked up */
 	struct named_alias alias;
 	json_t *answer;
 };
@@ -135,6 +136,29 @@ static void bind_next_target(struct alias_request *q)
 		resolve_address(q, RESOLVE_TARGET, q->row.targets[q->bound]->address, on_target);
 }
 
+static bool has_target(const Tm__NameRow *row, const char *address)
+{
+	for (size_t i = 0; i < row->n_targets; i++)
+		if (g_ascii_strcasecmp(row->targets[i]->address, address) == 0)
+			return true;
+	return false;
+}
+
+/* They stay bound to their deleted accounts, so that a later restore finds them. */
+static void retain_targets(struct alias_request *q, const Tm__NameRow *stored, struct arena *arena)
+{
+	Tm__AliasTarget **all = arena_alloc(arena, (stored->n_targets + q->row.n_targets) *
+							   sizeof(Tm__AliasTarget *));
+
+	for (size_t i = 0; i < stored->n_targets; i++)
+		if (has_target(&q->retained, stored->targets[i]->address))
+			all[q->bound++] = arena_copy_message(arena, &stored->targets[i]->base);
+	q->bound = MIN(q->bound, ALIAS_TARGETS_MAX - q->row.n_targets);
+	memcpy(all + q->bound, q->row.targets, q->row.n_targets * sizeof(Tm__AliasTarget *));
+	q->row.targets = all;
+	q->row.n_targets += q->bound;
+}
+
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct alias_request *q = data;
@@ -150,6 +174,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	} else if (q->action == ALIAS_REPLACE) {
 		q->version = row->version;
 		q->row.created = row->name->created;
+		retain_targets(q, row->name, ask_arena(a));
 		bind_next_target(q);
 	} else if (q->action == ALIAS_DELETE) {
 		name_remove(a, q->alias.name, on_changed, q);
@@ -161,9 +186,8 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 static void add_target(Tm__NameRow *row, const char *address, struct arena *arena)
 {
-	for (size_t i = 0; i < row->n_targets; i++)
-		if (g_ascii_strcasecmp(row->targets[i]->address, address) == 0)
-			return;
+	if (has_target(row, address))
+		return;
 	Tm__AliasTarget *t = arena_alloc(arena, sizeof(*t));
 
 	tm__alias_target__init(t);
@@ -172,9 +196,9 @@ static void add_target(Tm__NameRow *row, const char *address, struct arena *aren
 	row->targets[row->n_targets++] = t;
 }
 
-/* `targets` has been checked, or is NULL. */
+/* `body` has been checked, or is NULL. */
 static void begin(struct account_routes *a, struct request *r, enum alias_action action,
-		  struct span name, const json_t *targets)
+		  struct span name, const json_t *body)
 {
 	struct pending *p = pending_resolve(a, r, &name) ? pending_about(a, r, name) : NULL;
 	const json_t *target;
@@ -190,8 +214,10 @@ static void begin(struct account_routes *a, struct request *r, enum alias_action
 				     .action = action,
 				     .row = TM__NAME_ROW__INIT,
 				     .alias.name = p->given };
-	json_array_foreach (targets, i, target)
+	json_array_foreach (json_object_get(body, "targets"), i, target)
 		add_target(&q->row, json_string_value(target), arena);
+	json_array_foreach (json_object_get(body, "deleted_targets"), i, target)
+		add_target(&q->retained, json_string_value(target), arena);
 	directory_ask_row(p->ask, p->given, name_row_key(arena, p->given));
 	ask_send_read(p->ask, on_row, q);
 }
@@ -267,18 +293,21 @@ void aliases_post(struct account_routes *a, struct request *r)
 	else if (name_fault(name) != NULL)
 		request_error(r, HTTP_BAD_REQUEST, name_fault(name));
 	else if (check_targets(r, targets))
-		begin(a, r, ALIAS_CREATE, span_str(name), targets);
+		begin(a, r, ALIAS_CREATE, span_str(name), body);
 	json_decref(body);
 }
 
 void aliases_put(struct account_routes *a, struct request *r)
 {
-	json_t *body = request_body(r), *targets = NULL;
+	json_t *body = request_body(r), *targets = NULL, *deleted = NULL;
 
-	if (json_unpack(body, "{s:o !}", "targets", &targets) != 0)
+	if (json_unpack(body, "{s:o, s?o !}", "targets", &targets, "deleted_targets", &deleted) !=
+	    0)
 		request_error(r, HTTP_BAD_REQUEST, "invalid request body: send {\"targets\":[..]}");
-	else if (check_targets(r, targets))
-		begin(a, r, ALIAS_REPLACE, r->name, targets);
+	else if (check_targets(r, targets) &&
+		 (deleted == NULL || (json_is_array(deleted) && json_array_size(deleted) == 0) ||
+		  check_targets(r, deleted)))
+		begin(a, r, ALIAS_REPLACE, r->name, body);
 	json_decref(body);
 }
 

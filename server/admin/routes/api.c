@@ -38,6 +38,7 @@
 #include "server/admin/routes/restore_route.h"
 #include "server/admin/routes/review_route.h"
 #include "server/admin/routes/role_route.h"
+#include "server/admin/routes/saved_settings.h"
 #include "server/admin/routes/scrub_route.h"
 #include "server/admin/routes/secure_route.h"
 #include "server/admin/routes/sending_routes.h"
@@ -168,6 +169,21 @@ static const struct operation operations[] = {
 	  .audit = "ended the suspension of the domain {domain}",
 	  .summary = "End the suspension of a domain.", .answer = "Domain",
 	  .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/settings", saved_domain_post,
+	  .audit = "began to restore the domain {domain}",
+	  .summary = "For `tidemark restore`: add a deleted domain again, still without its "
+		     "settings. `content` is its row from `tidemarkd --get-settings`.",
+	  .body = "content*:object", .status = 201, .answer = "Domain", .faults = "409 503" },
+	{ "PUT", "/domains/{domain}/dkim", saved_dkim_put,
+	  .audit = "restored the DKIM keys of {domain}",
+	  .summary =
+		  "For `tidemark restore`: set the DKIM keys of a domain that is being restored.",
+	  .body = "content*:object", .status = 204, .faults = "404 409 503" },
+	{ "PUT", "/domains/{domain}/settings", saved_domain_put,
+	  .audit = "restored the settings of the domain {domain}",
+	  .summary = "For `tidemark restore`: apply the row of a domain that is being restored, "
+		     "and end its restore.",
+	  .body = "content*:object", .answer = "Domain", .faults = "404 409 503" },
 	{ "GET", "/domains/{domain}/dns", dns_get, .roles = FOR_STAFF,
 	  .summary = "List the DNS records to publish: MX, SPF, DKIM, DMARC and those for mail "
 		     "clients.",
@@ -232,10 +248,12 @@ static const struct operation operations[] = {
 		     "server ({SCHEME}...). A null `password` creates an account without a "
 		     "password. The response contains the `name` in lower case. The other keys "
 		     "are optional, and have the same meaning as in the routes below "
-		     "/accounts/{name}. A domain token cannot set `groups` or `limits`.",
+		     "/accounts/{name}. A domain token cannot set `groups` or `limits`. "
+		     "With `origin`, the operator begins a restore: the account stays closed "
+		     "until PUT /accounts/{name}/settings.",
 	  .body = "name*:string " PASSWORD
 		  " quota:NewQuota limits:NewLimits groups:[string] blocked:string? "
-		  "networks:[string] names:/|.|INBOX/|INBOX.? keep_deleted:days?",
+		  "networks:[string] names:/|.|INBOX/|INBOX.? keep_deleted:days? origin:string",
 	  .status = 201, .answer = "name*:string", .faults = "409 503" },
 	{ "GET", "/accounts/{name}", account_show, .roles = FOR_STAFF,
 	  .summary = "Get the details of an account for support staff: warnings, usage, folders, "
@@ -447,6 +465,11 @@ static const struct operation operations[] = {
 		     "grant `support` and `operator`, or change an account that has one of them. "
 		     "Support cannot change an account that has any role.",
 	  .body = "role*:" ACCOUNT_ROLES, .status = 204, .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/settings", saved_account_put, .extra_body_bytes = 81920,
+	  .audit = "restored the settings of {name}", .audit_flags = AUDIT_RESET,
+	  .summary = "For `tidemark restore`: give an account that is being restored all settings "
+		     "and credentials from a backup, and open it, in one step.",
+	  .body = "content*:object", .status = 204, .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/second-factor", factor_put,
 	  .audit = "restored the second factor of {name}", .audit_flags = AUDIT_RESET,
 	  .summary = "Restore the second factor that `tidemarkd --passwords` has printed from a "
@@ -503,8 +526,10 @@ static const struct operation operations[] = {
 	  .faults = "404 409 503" },
 	{ "PUT", "/aliases/{name...}", aliases_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .audit = "set the targets of the alias {name} to {.targets}",
-	  .summary = "Replace the targets of an alias.", .body = "targets*:[string]",
-	  .answer = "Alias", .faults = "404 409 503" },
+	  .summary = "Replace the targets of an alias. Its `deleted_targets` are removed, unless "
+		     "the request lists them.",
+	  .body = "targets*:[string] deleted_targets:[string]", .answer = "Alias",
+	  .faults = "404 409 503" },
 	{ "DELETE", "/aliases/{name...}", aliases_delete, .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .audit = "deleted the alias {name}", .summary = "Delete an alias.", .status = 204,
 	  .faults = "404 409 503" },

@@ -48,7 +48,8 @@ static void answer_added(struct request *r, void *data)
 {
 	const struct domain_change *c = data;
 
-	dkim_prepare(r->options->keys, c->row->name);
+	if (!c->row->restoring)
+		dkim_prepare(r->options->keys, c->row->name);
 	request_json(r, HTTP_CREATED, domain_json(c->row));
 }
 
@@ -94,7 +95,7 @@ static void send_change(struct domain_change *c)
 	Tm__Op *op = ask_op(a, domain_home(ask_arena(a), c->op->name), TM__OP__WHAT_CHANGE_DOMAIN);
 
 	op->change_domain = arena_copy_message(ask_arena(a), &c->op->base);
-	ask_needs(a, FEATURE_DOMAINS);
+	ask_needs(a, c->op->restored != NULL ? FEATURE_RESTORE_SETTINGS : FEATURE_DOMAINS);
 	ask_send_op(a, on_changed, c);
 }
 

@@ -213,11 +213,12 @@ static const struct named {
 	  "leads to the same local part in that domain. `aliases` includes former names of "
 	  "accounts. "
 	  "`busy` is true until the last change has reached all accounts. `deletion` is present "
-	  "while the domain is being deleted.",
+	  "while the domain is being deleted, and `restoring` until its restore is complete.",
 	  "name*:string unicode_name*:string state*:active|suspended|deleting|deleted "
 	  "mail*:accept|defer|reject created*:time max_accounts*:integer? max_aliases*:integer? "
 	  "max_storage*:bytes? default_quota*:bytes? catch_all*:[string] alias_of*:string? "
-	  "accounts*:integer aliases*:integer allocated*:bytes busy*:boolean deletion:Deletion" },
+	  "accounts*:integer aliases*:integer allocated*:bytes busy*:boolean deletion:Deletion "
+	  "restoring:boolean" },
 	{ "Deletion", "The progress of a deletion, counted in accounts and aliases.",
 	  "total*:integer remaining*:integer" },
 	{ "DomainUsage",
@@ -308,10 +309,11 @@ static const struct named {
 	  "`nodes_missing` lists the nodes that did not answer. `partition` and "
 	  "`id` together identify the account; a new account that reuses the name has a different "
 	  "`id`. `renamed` is true if the account has been renamed, or has reused a released name. "
-	  "`former_names` still receive mail and log in, until they are released.",
+	  "`former_names` still receive mail and log in, until they are released. A restored "
+	  "account has an `origin`, and is closed while `restoring` is true.",
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
-	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor "
+	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] forwarding*:Forwarding "

@@ -21,10 +21,18 @@ class Identity:
     created: int
     id: tuple[int, int] | None  # the partition and the id in it; None if the node is too old
     renamed: bool = False  # it was renamed, or has a name that a renamed account has released
+    origin: str = ""  # the lineage() of the deleted account that this one recreates
 
     def is_same(self, other: Identity) -> bool:
         return self.created == other.created and (
             self.id is None or other.id is None or self.id == other.id)
+
+    def lineage(self) -> str:
+        """Returns a value that an account shares with all that restores have made of it."""
+        return self.origin or "-".join(map(str, (self.created, *(self.id or ()))))
+
+    def has_same_user(self, other: Identity) -> bool:
+        return self.is_same(other) or self.lineage() == other.lineage()
 
 
 def identity_of(admin: Admin, name: str) -> Identity:
@@ -41,7 +49,7 @@ def identity_of(admin: Admin, name: str) -> Identity:
             raise
     return Identity(account["created"],
                     (account["partition"], account["id"]) if "id" in account else None,
-                    account.get("renamed", False))
+                    account.get("renamed", False), account.get("origin", ""))
 
 
 def find_identity(admin: Admin, name: str) -> Identity | None:

@@ -8,27 +8,30 @@ import time
 from collections.abc import Iterable
 from contextlib import closing, suppress
 
-from tidemark.backup.anew import Passwords, make, passwords_in
+from tidemark.backup.account_settings import CLOSED
 from tidemark.backup.audit import audit_of, lack_text
 from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.cold_faults import PackLosses, find_pack_losses
 from tidemark.backup.commands import guarded, tell
+from tidemark.backup.deleted_mail import restore_deleted_mail
 from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
-from tidemark.backup.identity import Identity, identity_of, name_in_backup
+from tidemark.backup.identity import Identity, await_identity, identity_of, name_in_backup
+from tidemark.backup.recreating import recreate
+from tidemark.backup.saved import Selection, saved_settings
 from tidemark.backup.session import Server, Session
 from tidemark.backup.taking import catch_up
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
 from tidemark.backup.words import PLACE, counted, moment_of, number_text, time_text
 from tidemark.cli.parser import Given
-from tidemark.migrate.here import Here
+from tidemark.migrate.admin import page_of
 from tidemark.migrate.usage import Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
-from tidemark.account_names import has_two_spellings, stored_name
-from tidemark.admin import AdminError
+from tidemark.account_names import ascii_domain, has_two_spellings, name_key, stored_name
+from tidemark.admin import AdminError, Json
 from tidemark.messages import Trouble, print_json, say
 from tidemark.progress import Progress
 
@@ -41,9 +44,9 @@ class Restoring:
         self.healed = 0  # messages
         self.pack_losses: PackLosses | None = None
         self.near = ""
-        self.gone: set[str] = set()  # accounts that are made again
+        self.recreated: set[str] = set()  # by name_key()
         self.identities: dict[str, Identity] = {}  # of the renamed accounts
-        self.passwords: Passwords = {}
+        self.not_restored: list[str] = []
 
     def folders(self, names: Iterable[str], at: int) -> list[str]:
         """Those that are asked for; a * stands for anything."""
@@ -87,21 +90,26 @@ class Restoring:
                         sum(map(len, folders.values())), "message was", "messages were")))
         return tell(self.results, {"healed": self.healed})
 
-    def account(self, then: Tidemark, now: Session, name: str, at: int) -> Result:
+    def account(self, then: Tidemark, now: Session, name: str, at: int,
+                is_successor: bool = False) -> Result:
+        """`is_successor`: the backup's account was deleted, so all its folders are needed."""
         result = Result(name)
         progress = Progress(name + ": restoring messages", 0, number_text)
         back = Back(then, now, result, progress.add)
         only_flags = self.options.flags and not self.options.into
         beside = "" if self.options.into or only_flags else MADE + time.strftime(
             "%Y-%m-%d %H.%M/", time.localtime(at))
+        is_complete = is_successor and self.options.into and not self.options.folder
         folders = [folder for folder in self.folders(back.there, at)
-                   if self.options.folder or not folder.startswith(MADE)]
+                   if self.options.folder or is_complete or not folder.startswith(MADE)]
         progress.total = sum(back.there[folder].state.messages for folder in folders)
         with progress:
             for folder in folders:
                 back.folder(folder, beside + folder, self.options.flags, not only_flags)
             if self.options.into and not self.options.folder:
                 back.annotations("")
+            if is_complete:
+                restore_deleted_mail(back)
         if self.options.flags:
             say("%s: reset the flags of %s to their state at %s"
                 % (name, counted(result.changed, "message", "messages"), time_text(at)))
@@ -114,23 +122,19 @@ class Restoring:
             "; %s already present" % counted(present, "was", "were") if present else ""))
         return result
 
-    def look(self, data: str) -> None:
-        if self.gone:
-            self.passwords = passwords_in(self.options.program, data)
+    def recreate(self, runs: list[tuple[int, Share]], selection: Selection) -> list[str]:
+        """Returns the accounts whose mail is to be restored."""
+        names = []
+        for saved in saved_settings(self.options.program, runs, self.moment, selection):
+            done = recreate(self.here, saved)
+            self.recreated.update(name_key(account.name) for account in done.closed)
+            self.not_restored += done.omissions
+            names += done.names
+        return names
 
-    def make(self, there: Here, names: set[str]) -> None:
-        """All of them, before some are given rights by others."""
-        listed = there.admin.ask("GET", "/accounts")["accounts"] if names else []
-        rows = {row["name"]: row for row in listed}
-        for name in sorted(names):
-            make(there.admin, self.here.admin, rows[name], self.passwords)
-            say("recreated the account %s with its previous password" % name)
-        self.gone = {name for name in self.gone if stored_name(name, names) is None}
-
-    def warn_if_earlier(self, there: Here, earlier: str, name: str) -> None:
+    def warn_if_earlier(self, then: Identity, now: Identity, name: str) -> None:
         """Warns if the backup's account with this name is not the current account."""
-        then, now = identity_of(there.admin, earlier), identity_of(self.here.admin, name)
-        if not then.is_same(now):
+        if not then.has_same_user(now) and name_key(name) not in self.recreated:
             say("%s: warning: the backup holds an earlier account with this name (created %s). "
                 "Restoring it into the current account (created %s), which may belong to a "
                 "different user" % (name, time_text(then.created), time_text(now.created)))
@@ -141,21 +145,23 @@ class Restoring:
         run = share.run(at)
         is_one = len(wanted) == 1 and not has_two_spellings(wanted[0]) and not is_whole
         one = self.here.admin.partition(wanted[0], run.partitions) if is_one else None
-        with past(self.options.program, Wanted(share, run, self.moment, one), self.here.admin,
-                  self.look) as (there, reached):
+        with past(self.options.program, Wanted(share, run, self.moment, one),
+                  self.here.admin) as (there, reached):
             known = there.admin.accounts()
-            recreated = {stored_name(name, known) or "" for name in self.gone} - {""}
-            self.make(there, recreated)
             called = {name: name_in_backup(there.admin, name, self.identities.get(name))
                       for name in wanted}
             for name in wanted:
                 if stored_name(called[name], known) is None:
                     continue
-                if stored_name(name, known) not in recreated:
-                    self.warn_if_earlier(there, called[name], name)
+                earlier = await_identity(there.admin, called[name])
+                if earlier is None:
+                    raise Trouble("the backup lists the account %s, but cannot open it" % name)
+                current = identity_of(self.here.admin, name)
+                self.warn_if_earlier(earlier, current, name)
                 then, now = there.account(called[name]), self.here.account(name)
                 try:
-                    self.results.append(self.account(then, now, name, reached))
+                    self.results.append(self.account(then, now, name, reached,
+                                                     not earlier.is_same(current)))
                 finally:
                     then.close()
                     now.close()
@@ -164,32 +170,41 @@ class Restoring:
                 self.near = near(missing[0], known)
         return missing
 
+    def is_open(self, name: str, existing: dict[str, Json]) -> bool:
+        """Returns False if the account is deleted, or still lacks its settings."""
+        row = existing.get(stored_name(name, existing) or "")
+        with suppress(AdminError):  # a former name is not listed, but finds its account
+            row = row or self.here.admin.get(page_of(name))
+            if (identity := identity_of(self.here.admin, name)).renamed or identity.origin:
+                self.identities[name] = identity
+        return row is not None and row.get("blocked") != CLOSED
+
     def run(self) -> int:
         wanted = list(dict.fromkeys(self.options.names))
         self.vaults.open()
         if self.options.at and all(s.times()[-1] < self.moment for s in self.vaults.shares()):
             catch_up(self.vaults.all[0], self.here.admin)
         runs = newest_before(self.vaults, self.moment)
-        existing = self.here.admin.accounts()
-        for name in wanted:  # a former name is not listed, but finds its account
-            with suppress(AdminError):
-                if (identity := identity_of(self.here.admin, name)).renamed:
-                    self.identities[name] = identity
-        self.gone = {name.lower() for name in wanted
-                     if stored_name(name, existing) is None and name not in self.identities}
-        if self.gone and (not self.options.into or self.options.folder):
-            raise Trouble("the account %s does not exist; to recreate it from the backup, use "
-                          "--into without --folder" % min(self.gone))
+        existing = {row["name"]: row for row in self.here.admin.get("/accounts")["accounts"]}
+        gone = [name for name in wanted if not self.is_open(name, existing)]
+        if gone and (not self.options.into or self.options.folder):
+            raise Trouble("the account %s does not exist, or its restore is unfinished; to "
+                          "recreate it from the backup, use --into without --folder" % min(gone))
+        domains = {ascii_domain(name) for name in self.options.domain or ()}
+        if gone or domains:
+            wanted = list(dict.fromkeys([name for name in wanted if name not in gone]
+                                        + self.recreate(runs, Selection(set(map(name_key, gone)),
+                                                                        domains))))
         # A deleted account that had been renamed is not in the partition of its name.
-        for is_whole in (False, True) if self.gone and len(wanted) == 1 else (False,):
-            for at, share in runs:
-                if wanted:
-                    wanted = self.from_run(at, share, wanted, is_whole)
+        is_whole = bool(gone or domains) or any(i.origin for i in self.identities.values())
+        for at, share in runs:
+            if wanted:
+                wanted = self.from_run(at, share, wanted, is_whole)
         if wanted:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"
                           % (wanted[0], time_text(runs[0][0]), self.near))
-        return tell(self.results, {"healed": self.healed})
+        return tell(self.results, {"healed": self.healed, "not_restored": self.not_restored})
 
 
 def list_runs(vaults: Vaults, as_json: bool) -> int:
@@ -216,7 +231,9 @@ def list_runs(vaults: Vaults, as_json: bool) -> int:
 
 
 def check_options(options: Given) -> None:
-    if bool(options.to) == bool(options.names) and not options.list:
+    if options.domain and (options.folder or not options.into):
+        raise Usage("--domain needs --into, and excludes --folder")
+    if bool(options.to) == bool(options.names or options.domain) and not options.list:
         raise Usage("specify either the accounts to restore, or --to with a new data directory for "
                     "a full restore")
     if options.heal and (options.to or options.into or options.flags):

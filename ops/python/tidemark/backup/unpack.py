@@ -18,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import Any
@@ -306,15 +306,12 @@ def unpacked(program: str, wanted: Wanted, progress: Progress,
 
 
 @contextmanager
-def past(program: str, wanted: Wanted, live: Admin,
-         look: Callable[[str], None] = lambda _: None) -> Iterator[tuple[Server, int]]:
-    """The server as it was, and when that was. `live` is the running server. `look` may read the
-    data directory before the private server starts."""
+def past(program: str, wanted: Wanted, live: Admin) -> Iterator[tuple[Server, int]]:
+    """The server as it was, and when that was. `live` is the running server."""
     size = sum(content.size for content in wanted.run.files.values())
     progress = shown.Progress("reading the backup", size, size_text)
     with unpacked(program, wanted, progress.add) as (folder, reached):
         progress.end()
         as_if_alone(folder, wanted.run)
-        look(folder)
         with serving(program, folder, cold_section(folder, wanted.run, live)) as here:
             yield here, reached

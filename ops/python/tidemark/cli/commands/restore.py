@@ -31,7 +31,9 @@ COMMAND = Command(
                   the newest backup)."""),
            Option("--into", "", """Restore into the original folders. Missing messages are
                   added as new messages; existing messages are read, and healed if necessary. A
-                  deleted account is recreated with its passwords, limits and groups."""),
+                  deleted account is recreated with all its settings and aliases."""),
+           Option("--domain", "NAME", """With --into: restore this domain with its settings,
+                  keys, aliases and accounts; may be repeated.""", repeat=True),
            Option("--heal", "", """Restore nothing else: read the messages, and heal each
                   unreadable one from any backup that has it. It keeps its UID, its flags and
                   its EMAILID. --at only selects the backup that is tried first."""),
@@ -54,7 +56,7 @@ COMMAND = Command(
            Option("--program", "FILE", "", default=programs.built_tidemarkd)),
           """The last line on stdout is JSON:
           {"accounts":N,"folders":..,"added":..,"changed":..,"bytes":..,
-          "problems":[ACCOUNT,..],"healed":..}, or with --to
+          "problems":[ACCOUNT,..],"healed":..,"not_restored":[TEXT,..]}, or with --to
           {"time":..,"data":..,"bytes":..,"nodes":N, "problems":[TEXT,..],"missing":[..]},
           where "missing" is as for ops/backup. With --list and --json, the output is
           {"backups":[{"time":..,"source":..,"complete":BOOLEAN},..]}, where "source" is the
@@ -62,6 +64,7 @@ COMMAND = Command(
           forms=(
               "--list [--from DIR]",
               "ACCOUNT... [--folder NAME]... [--at TIME] [--into] [--flags] [option]...",
+              "--domain NAME... --into [--at TIME] [option]...",
               "ACCOUNT... --heal [--folder NAME]... [--at TIME] [option]...",
               "--to DATA [--at TIME] [--cluster ID] [--from DIR]... [--incomplete]")),),
     usage_exit=2,
