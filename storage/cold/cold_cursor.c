@@ -219,7 +219,7 @@ static int read_from_pack(struct cold_cursor *c, const struct cold_location *l, 
 	if (c->stop != NULL && *c->stop)
 		return ERR_CLOSED;
 	record_failure(c, &chunk.object, rc);
-	if (!l->is_lost)
+	if (!l->is_lost && rc != ERR_CLOSED) /* A shutdown cancels the requests. */
 		cold_cache_report(c->cache, l->store, chunk.object.name, w.why);
 	return ERR_UNAVAILABLE;
 }

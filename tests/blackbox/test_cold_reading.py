@@ -274,7 +274,9 @@ def test_a_silent_store_times_out_once_and_does_not_delay_shutdown(cold):
     cold.mock.fail("stall")
     c.send("UID FETCH 1 BODY.PEEK[]")
     wait_until(lambda: metric(cold.server, "tidemark_cold_waiting") == 1)
-    cold.restart_idle()
+    assert cold.server.stop() == 0
+    assert not [line for line in cold.server.logs if "cancelled" in line]
+    cold.server.start()
 
 
 @pytest.mark.slow
