@@ -1,6 +1,7 @@
 """What one of three nodes has saved comes back: an account into the cluster, or everything as a
 node that is alone."""
 import contextlib
+import dataclasses
 import os
 import shutil
 import subprocess
@@ -15,6 +16,7 @@ from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.server import Server
 from node_commands import ops
+from tidemark.backup.vault import Vault
 
 MESSAGES = 5
 
@@ -46,6 +48,33 @@ def test_an_account_and_everything(cluster, tmp_path):
             c.login(a.name, a.password)
             assert c.select().one("EXISTS").number == MESSAGES
         assert alone.stop() == 0
+    finally:
+        alone.remove()
+
+
+@pytest.mark.ci
+def test_the_newest_backup_may_be_that_of_a_node_that_was_cut_off(cluster, tmp_path):
+    """Node 1 appears to save its old state last, and to believe that it has every partition."""
+    vault, a = tmp_path / "backup", cluster.account(owner=1)
+    ops(cluster, 1, "backup", "--to", vault)
+    share, = Vault(str(vault)).shares()
+    cluster.ops("restart", "--node", 1)
+    cluster.wait_spread()
+    cluster.connect(2, a).okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
+    cluster.admin(2).passwd(a.name, "changed-later")
+    cluster.connect(2).login(a.name, "changed-later")
+    at = max(ops(cluster, node, "backup", "--to", vault)["time"] for node in (2, 3))
+    share.add(dataclasses.replace(share.run(share.times()[-1]), begun=at, time=at + 1, missing=0))
+    cluster.admin(2).delete(a.name)
+    ops(cluster, 2, "restore", a.name, "--into", "--from", vault,
+        "--server", cluster.nodes[2]["imap"])
+    alone = Server()
+    try:
+        ops(cluster, 2, "restore", "--to", alone.data, "--from", vault)
+        alone.start()
+        for c in cluster.connect(2), imapc.Client(alone.host, alone.ports["imap"]):
+            c.login(a.name, "changed-later")
+            assert c.select().one("EXISTS").number == 1
     finally:
         alone.remove()
 

@@ -20,6 +20,7 @@ from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
+from tidemark.backup.positions import may_have_been_cut_off
 from tidemark.backup.unfinished import clear, whole_or_nothing
 from tidemark.backup.unpack import (UNCHANGED, Wanted, configured, die_with_parent, offline, unpack,
                                     unpacked)
@@ -151,7 +152,10 @@ def parts_at(vaults: Vaults, moment: float, cluster: str) -> list[Part]:
                    "a later state of this installation" if is_same else "another installation",
                    part.run.cluster[:8]))
     parts = [part for part in parts if part.run.cluster == chosen.cluster]
-    return parts[:1] if chosen.missing == 0 else parts
+    others = [(part.run.time, part.share) for part in parts[1:]]
+    if chosen.missing or may_have_been_cut_off(Wanted(parts[0].share, chosen, moment), others):
+        return parts
+    return parts[:1]
 
 
 # ---- one out of several ----
@@ -231,7 +235,7 @@ class Merging:
                          "or are missing, because the newest backup is damaged"
                          % (len(behind), parts[0].run.partitions, ", ".join(map(str, behind[:10]))))
         good = [part for part in parts if part not in self.damaged]
-        if parts[0].run.missing > 0 and (lost := unseen(good)):
+        if (parts[0].run.missing or good[0].run.missing) and (lost := unseen(good)):
             found.append("accounts that were stored only on these nodes are missing: " + lost)
         if len(parts) == 1 and (outdated := outdated_partitions(parts[0].share, parts[0].run.time)):
             found.append("the node lacked acknowledged changes in %d of %d partitions when it was "
@@ -246,7 +250,7 @@ def finish(program: str, work: str, parts: list[Part]) -> None:
     """Each mailbox gets a new UIDVALIDITY at the next start, above all that ever were."""
     floor = max(part.share.floor() for part in parts)
     offline(program, work, "--restored", "--uidvalidity-above", str(max(floor, 1)),
-            *["--whole"] * (parts[0].run.missing > 0))
+            *["--whole"] * any(part.run.missing for part in parts))
     for part in parts:
         part.share.raise_floor(max(floor, int(time.time())) + 2 * MARGIN)
 

@@ -18,6 +18,7 @@ from tidemark.backup.deleted_mail import restore_deleted_mail
 from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, await_identity, identity_of, name_in_backup
+from tidemark.backup.positions import Runs, partitions_behind
 from tidemark.backup.recreating import recreate
 from tidemark.backup.saved import Selection, saved_settings
 from tidemark.backup.session import Server, Session
@@ -139,10 +140,12 @@ class Restoring:
                 "Restoring it into the current account (created %s), which may belong to a "
                 "different user" % (name, time_text(then.created), time_text(now.created)))
 
-    def from_run(self, at: int, share: Share, wanted: list[str], is_whole: bool) -> list[str]:
-        """Returns the accounts that this run does not have. Unless `is_whole`, it reads only the
-        partition of a single account."""
+    def from_run(self, at: int, share: Share, wanted: list[str], is_whole: bool,
+                 others: Runs) -> list[str]:
+        """Returns the accounts that this run does not have, or of which one of the `others` has a
+        later state. Unless `is_whole`, it reads only the partition of a single account."""
         run = share.run(at)
+        behind, postponed = partitions_behind(Wanted(share, run, self.moment), others), []
         is_one = len(wanted) == 1 and not has_two_spellings(wanted[0]) and not is_whole
         one = self.here.admin.partition(wanted[0], run.partitions) if is_one else None
         with past(self.options.program, Wanted(share, run, self.moment, one),
@@ -156,6 +159,9 @@ class Restoring:
                 earlier = await_identity(there.admin, called[name])
                 if earlier is None:
                     raise Trouble("the backup lists the account %s, but cannot open it" % name)
+                if earlier.id is not None and earlier.id[0] in behind:
+                    postponed.append(name)
+                    continue
                 current = identity_of(self.here.admin, name)
                 self.warn_if_earlier(earlier, current, name)
                 then, now = there.account(called[name]), self.here.account(name)
@@ -168,7 +174,7 @@ class Restoring:
             missing = [name for name in wanted if stored_name(called[name], known) is None]
             if missing:
                 self.near = near(missing[0], known)
-        return missing
+        return missing + postponed
 
     def is_open(self, name: str, existing: dict[str, Json]) -> bool:
         """Returns False if the account is deleted, or still lacks its settings."""
@@ -197,9 +203,11 @@ class Restoring:
                                                                         domains))))
         # A deleted account that had been renamed is not in the partition of its name.
         is_whole = bool(gone or domains) or any(i.origin for i in self.identities.values())
-        for at, share in runs:
-            if wanted:
-                wanted = self.from_run(at, share, wanted, is_whole)
+        # The second pass finds the accounts that the latest state of their partition lacks.
+        for others in (runs, []) if len(runs) > 1 else ([],):
+            for at, share in runs:
+                if wanted:
+                    wanted = self.from_run(at, share, wanted, is_whole, others)
         if wanted:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"

@@ -14,6 +14,7 @@ from tidemark.admin import Json
 from tidemark.backup.back import SENDING
 from tidemark.backup.choose import near
 from tidemark.backup.identity import Identity
+from tidemark.backup.positions import may_have_been_cut_off
 from tidemark.backup.unpack import Wanted, as_if_alone, configured, die_with_parent, unpacked
 from tidemark.backup.vault import Share
 from tidemark.backup.words import size_text, time_text
@@ -121,8 +122,8 @@ def read_partitions(program: str, wanted: Wanted, selection: Selection) -> list[
 
 def saved_settings(program: str, runs: list[tuple[int, Share]], moment: float,
                    selection: Selection) -> list[Saved]:
-    """Finds each account and domain in the newest run that has it. If that run lacks partitions,
-    the other nodes' runs supply them."""
+    """Finds each account and domain in the newest run that has it. If that run lacks partitions or
+    their latest states, the other nodes' runs supply them."""
     sources = [Wanted(share, share.run(at), moment) for at, share in runs]
     read = functools.cache(lambda i: read_partitions(program, sources[i], selection))
     left, found = Selection(set(selection.accounts), set(selection.domains)), []
@@ -133,8 +134,9 @@ def saved_settings(program: str, runs: list[tuple[int, Share]], moment: float,
         return bool(part.selected or part.domains)
 
     for i, source in enumerate(sources):
+        needs_others = source.run.missing or may_have_been_cut_off(source, runs)
         copies = [read(i)] + [read(k) for k, other in enumerate(sources)
-                              if source.run.missing and other.run.cluster == source.run.cluster]
+                              if needs_others and other.run.cluster == source.run.cluster]
         saved = Saved([max(same, key=lambda p: (has_wanted(p), p.position))
                        for same in zip(*copies)], left)
         if saved.selected or saved.domains:
