@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from lib.backups import append, mails, rescue
+from lib.backups import Place, append, mails, rescue
 from lib.bitflips import LARGE, append_all, bodies, flip_in_mail, random_mail
 from lib.imapc import Client
 from lib.server import Server
@@ -103,6 +103,20 @@ def test_a_message_that_is_present_but_unreadable_is_healed(node, tmp_path):
     node.start()
     _, result = rescue(node, tmp_path / "old")
     assert (result["added"], result["healed"]) == (0, 1) and bodies(log_in(node)) == [mail]
+
+
+@pytest.mark.ci
+def test_an_account_that_was_restored_since_is_recognized(tmp_path):
+    site = Place()
+    try:
+        site.ops("backup")
+        append(site.client(), ["after the backup"])
+        old = save(site.server, tmp_path / "old")
+        site.server.admin.delete("joe")
+        site.ops("restore", "joe", "--into")
+        assert rescue(site.server, old)[1]["added"] == 1
+    finally:
+        site.server.remove()
 
 
 @pytest.mark.ci

@@ -42,9 +42,9 @@ class Rescue:
 
     def current_name(self, name: str, identity: Identity) -> str | None:
         """Returns the account that receives the mail of this one, or None if there is none."""
-        for candidate in sorted(self.names_by_creation[identity.created], key=lambda n: n != name):
+        for candidate in name, *self.names_by_creation[identity.created]:
             found = find_identity(self.here.admin, candidate)
-            if found is not None and found.is_same(identity):
+            if found is not None and found.has_same_user(identity):
                 return candidate
         return name if self.options.by_name and find_identity(self.here.admin, name) else None
 
