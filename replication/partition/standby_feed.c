@@ -4,6 +4,7 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read_private.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/standby/chunk_requests.h"
 #include "replication/standby/standby_epochs.h"
@@ -292,8 +293,10 @@ static void describe(struct partition *p, Tm__StandbyAnswer *answer)
 
 static void read_from_disk(struct partition *p, struct read_job *j, log_seq offered)
 {
+	const struct node *n = p->owner->node;
 	const struct standby_reader_options o = {
-		.db = p->owner->node->db,
+		.db = n->db,
+		.peers = n->repair == NULL ? NULL : repair_link_peers(n->repair),
 		.partition = p->id,
 		.read = j->read->standby,
 		.snapshot = &p->standby->snapshot,

@@ -315,7 +315,7 @@ static const Tm__StandbyChunk *supply_chunk(struct puller *p, Tm__StandbyChunk c
 	if (chunk.partition >= p->copy->count)
 		return NULL;
 	(void)flusher_flush_partition(p->copy->db->flusher, id); /* for the newest chunks */
-	if (standby_read_chunk(p->copy->db, id, chunk.key, &value) == OK)
+	if (standby_read_chunk(p->copy->db, NULL, id, chunk.key, &value) == OK)
 		chunk.value = (ProtobufCBinaryData){ value.bytes, (uint8_t *)value.at };
 	request.kind = TM__STANDBY_REQUEST__KIND__SUPPLY;
 	request.chunk = &chunk;

@@ -6,6 +6,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/read/reader_kinds.h"
+#include "storage/scrub/repair_peers.h"
 #include "storage/state/store_body.h"
 
 #include <glib.h>
@@ -150,7 +151,8 @@ static int read_snapshot(struct standby_reader *r)
 
 /* ---- chunks ---- */
 
-int standby_read_chunk(struct db *db, partition_id p, ProtobufCBinaryData suffix, struct buf *ret)
+int standby_read_chunk(struct db *db, const struct repair_peers *peers, partition_id p,
+		       ProtobufCBinaryData suffix, struct buf *ret)
 {
 	struct buf key = { 0 };
 	struct key_parts parts;
@@ -162,10 +164,24 @@ int standby_read_chunk(struct db *db, partition_id p, ProtobufCBinaryData suffix
 			 ? kv_get(db->state_kv, NULL, KV_BODY, buf_span(&key), ret)
 			 : ERR_BAD_INPUT;
 
-	if (rc < 0 && rc != ERR_BAD_INPUT)
-		rc = store_fetch_copy(db->store, buf_span(&key), ret);
+	if (rc < 0 && rc != ERR_BAD_INPUT && peers != NULL) {
+		bool has_asked_all = false;
+
+		rc = repair_search_chunk(peers, buf_span(&key), ret, &has_asked_all);
+		if (rc < 0 && !has_asked_all)
+			rc = ERR_UNAVAILABLE;
+	}
 	buf_free(&key);
 	return rc;
+}
+
+static void read_one_chunk(struct standby_reader *r)
+{
+	int rc = standby_read_chunk(r->o.db, r->o.peers, r->o.partition, r->o.read->key, &r->bytes);
+
+	if (rc < 0)
+		r->answer.verdict = TM__STANDBY_ANSWER__VERDICT__GONE;
+	r->answer.in_flight = rc == ERR_UNAVAILABLE;
 }
 
 /* ---- the reader ---- */
@@ -179,8 +195,8 @@ static int standby_next(struct reader *reader, Tm__ReadFrame *frame)
 		read_entries(r);
 	else if (r->o.read->kind == TM__READ_STANDBY__KIND__ROWS)
 		rc = read_snapshot(r);
-	else if (standby_read_chunk(r->o.db, r->o.partition, r->o.read->key, &r->bytes) < 0)
-		r->answer.verdict = TM__STANDBY_ANSWER__VERDICT__GONE;
+	else
+		read_one_chunk(r);
 	r->answer.bytes = (ProtobufCBinaryData){ r->bytes.bytes, (uint8_t *)r->bytes.at };
 	frame->standby = &r->answer;
 	frame->end = rc == OK;

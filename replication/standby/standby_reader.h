@@ -1,5 +1,6 @@
 /* standby_reader.h: answers the reads of a standby that need the leader's disk: ENTRIES, ROWS and
- * CHUNK. Each has one frame.
+ * CHUNK. Each has one frame. For a CHUNK that is GONE, `in_flight` means that an unreachable node
+ * may still have it.
  *
  * Thread: the partition's loop; the reader runs on a read thread. */
 #ifndef REPLICATION_STANDBY_STANDBY_READER_H
@@ -12,6 +13,7 @@
 #include <pthread.h>
 
 struct reader;
+struct repair_peers;
 
 /* The snapshot that a standby is reading from a partition. Its owner zeroes it, and
  * initializes the lock. */
@@ -29,6 +31,7 @@ void offered_snapshot_expire(struct offered_snapshot *s, struct db *db, uint64_t
 
 struct standby_reader_options {
 	struct db *db;
+	const struct repair_peers *peers; /* NULL on a standalone server */
 	partition_id partition;
 	const Tm__ReadStandby *read;       /* is copied */
 	struct offered_snapshot *snapshot; /* outlives the reader */
@@ -41,7 +44,9 @@ struct standby_reader_options {
 struct reader *standby_reader_new(const struct standby_reader_options *o);
 
 /* Reads and verifies a chunk for the other site. `suffix` is its key without the generation.
- * Thread: any that may block. */
-int standby_read_chunk(struct db *db, partition_id p, ProtobufCBinaryData suffix, struct buf *ret);
+ * `peers` are the other nodes of this site, or NULL. Returns ERR_UNAVAILABLE if one that may have
+ * the only copy has not responded. Thread: any that may block. */
+int standby_read_chunk(struct db *db, const struct repair_peers *peers, partition_id p,
+		       ProtobufCBinaryData suffix, struct buf *ret);
 
 #endif

@@ -55,6 +55,8 @@ static int fetch_chunk(struct standby_repair *r, const Tm__RepairRequest *wanted
 	pthread_mutex_unlock(&r->lock);
 	if (response == NULL || response->n_answers != 1)
 		return ERR_TIMED_OUT;
+	if (response->answers[0]->in_flight) /* a node of the main site has not responded */
+		return ERR_TIMED_OUT;
 	ret->failed = response->answers[0]->verdict != TM__STANDBY_ANSWER__VERDICT__FOUND;
 	ret->value = response->answers[0]->bytes;
 	return OK;

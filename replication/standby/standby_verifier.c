@@ -165,7 +165,7 @@ static const char *read_queued_chunk(struct standby_verifier *v, struct span key
 		return NULL;
 	if (repair_search_chunk(v->main_site, key, value, &has_responded) == OK || !has_responded)
 		return "the standby has a damaged message that it could not repair from the main "
-		       "site";
+		       "site; check the link, and start or remove any node that is down there";
 	(void)g_hash_table_add(v->lost, g_bytes_new(parts.guid.b, sizeof(parts.guid.b)));
 	return NULL;
 }

@@ -121,6 +121,8 @@ static int join(struct standby_run *r)
 
 /* ---- promotion ---- */
 
+static const char incomplete_copy[] = "the standby's copy is incomplete, so it cannot be promoted";
+
 static int become_main_site(struct standby_run *r, bool has_everything)
 {
 	const Tm__StandbyState *state = r->copy.state;
@@ -128,7 +130,7 @@ static int become_main_site(struct standby_run *r, bool has_everything)
 	int rc = standby_copy_settle(&r->copy);
 
 	if (rc == ERR_MISSING)
-		return refuse(r, "the standby's copy is incomplete, so it cannot be promoted");
+		return refuse(r, incomplete_copy);
 	if (rc < 0) {
 		buf_printf(r->why, "cannot complete the standby's copy: %s", err_name(rc));
 		return rc;
@@ -160,11 +162,13 @@ static int force_promotion(struct standby_run *r)
 
 static int promote(struct standby_run *r)
 {
-	bool has_link = standby_open_link(r->config, &r->link, r->why) == OK;
-	const char *address =
-		has_link && r->copy.state->point != NULL ? standby_probe(&r->link) : NULL;
+	if (r->copy.state->point == NULL)
+		return refuse(r, incomplete_copy);
+	if (standby_open_link(r->config, &r->link, r->why) != OK)
+		return refuse(r, ". The main site cannot be checked, so fence it first, and then "
+				 "run `tidemark standby promote --force`");
+	const char *address = standby_probe(&r->link);
 
-	buf_reset(r->why);
 	if (address == NULL)
 		return become_main_site(r, false);
 	buf_printf(r->why,

@@ -24,7 +24,7 @@ from lib.popc import Pop
 from lib.ports import free_ports
 from lib.server import Admin, with_hooks
 from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
-                          run_command, standby_port)
+                          recorded_epochs, run_command, standby_port)
 from lib.waiting import wait_until
 from tidemark.standby.report import unreadable_lines
 
@@ -230,6 +230,16 @@ def test_a_switch_repairs_the_copy_and_names_what_both_sites_have_lost(main, sta
     assert "bob" in named and "UID 1" in named and total.startswith("1 message was")
 
 
+@pytest.mark.slow
+def test_a_switch_names_a_body_that_was_lost_before_the_standby_joined(main, make_site):
+    lost = store(main, "bob", LARGE)
+    restart(main)
+    flip_in_mail(main.data, "bulk/*.bulk", lost[0])
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    assert [m["account"] for m in take_over(standby, "switch")["unreadable"]] == ["bob"]
+
+
 def test_a_switch_verifies_the_newest_bodies_after_the_main_site_has_stopped(main, standby):
     def damage_once_stopped():
         if not damaged and main.status()["main_site"] == "stopped":
@@ -317,7 +327,8 @@ def test_an_incomplete_copy_is_not_promoted(main, make_site):
     os.remove(standby.data + "/standby")
     standby.stop()
     assert subprocess.run(standby.command(), capture_output=True, timeout=60).returncode == 1
-    take_over(standby, "promote")
+    standby.refuses("promote", "cannot be checked, so fence it first")
+    take_over(standby, "force-promote")
     assert bodies(standby.connect("ann")) == stored
 
 
@@ -460,10 +471,12 @@ def test_a_main_site_without_epochs_is_followed_with_a_warning(make_site):
     wait_until(lambda: main.status()["state"] == "following")
     done = run_command(main.admin, "standby", "status")
     assert done.returncode == 0 and "may go unnoticed" in done.stderr
+    assert not any(recorded_epochs(standby.data, 4))
     del main.env["TIDEMARK_PROTOCOL"]
     restart(main)
     main.admin.add("ann", PASSWORD)
     assert not has_diverged(standby) and "warning" not in standby.status()
+    assert any(recorded_epochs(standby.data, 4))
 
 
 @pytest.mark.slow

@@ -110,6 +110,29 @@ def test_all_nodes_repair_a_body_that_only_the_standby_has(sites):
     assert bodies(cluster.connect(1, account)) == stored
 
 
+@pytest.mark.parametrize("copy", [pytest.param("intact", marks=pytest.mark.ci),
+                                  pytest.param("damaged", marks=pytest.mark.slow)])
+def test_a_switch_waits_for_the_node_that_may_have_the_last_copy(sites, copy):
+    cluster, standby, _ = sites
+    account, stored = cluster.account(1), [random_mail(random, LARGE)]
+    append_all(cluster.connect(1, account), stored)
+    standby.start().wait_synced()
+    for node in cluster.ids():
+        write_to_files(cluster.admin(node))
+    cluster.kill(3)
+    standby.wait_synced()
+    assert standby.stop() == 0
+    for data in standby.data, *map(cluster.data, (1, 2) if copy == "intact" else (1, 2, 3)):
+        flip_in_mail(data, "bulk/*.bulk", stored[0])
+    done = standby.act("switch", TIDEMARK_SWITCH_MILLISECONDS="2000")
+    assert done.returncode == 1 and "any node that is down" in done.stderr, done
+    assert "has not changed the main site" in done.stderr
+    cluster.start(3)
+    assert standby.succeed("switch")["unreadable_count"] == (copy == "damaged")
+    if copy == "intact":
+        assert bodies(standby.start().connect(account.name, account.password)) == stored
+
+
 @pytest.mark.slow
 def test_large_snapshots_survive_the_loss_of_their_leader(sites):
     cluster, standby, links = sites

@@ -4,6 +4,7 @@ import json
 import os
 import random
 import socket
+import struct
 import subprocess
 import threading
 import time
@@ -79,6 +80,15 @@ def standby_port(log_lines):
     raise ConnectionRefusedError
 
 
+def recorded_epochs(data, partitions):
+    """Returns the epochs of a standby's point. A partition without changes has the epoch 0."""
+    assert partitions < 16
+    field = b"\x92\x26" + bytes([8 * partitions])  # the tag and length of SyncPoint.epochs
+    with open(os.path.join(data, "standby-point"), "rb") as f:
+        state = f.read()
+    return struct.unpack_from("<%dQ" % partitions, state, state.index(field) + len(field))
+
+
 def run_command(admin, script, *words):
     return subprocess.run([os.path.join(ROOT, "ops", script), *words, "--admin",
                            "%s:%d" % (admin.host, admin.port)], capture_output=True, text=True,
@@ -119,9 +129,9 @@ class Site(Server):
         now_ms = time.time() * 1000
         wait_until(lambda: (self.status()["synced_ms"] or 0) > now_ms, step=0.1)
 
-    def connect(self, name):
+    def connect(self, name, password=PASSWORD):
         c = imapc.Client(self.host, self.ports["imap"])
-        c.login(name, PASSWORD)
+        c.login(name, password)
         return c
 
 
