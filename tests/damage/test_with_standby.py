@@ -3,9 +3,11 @@ import contextlib
 
 from damage_cases import cases
 from damage_cells import OneNodeRun
+from damage_sites import TOOL_LIMIT
 from file_kinds import Cost
 from lib.bitflips import scrub
 from lib.standbys import LISTEN, Link, Site, standby_port
+from lib.waiting import wait_until
 
 
 class RunWithStandby(OneNodeRun):
@@ -21,10 +23,14 @@ class RunWithStandby(OneNodeRun):
         self.write()  # The log retains these messages for the standby.
         self.standby.wait_synced()
         self.site.stop()
+        self.link.allowance = 0
         super().damage_files()
 
     def repair(self):
-        self.standby.wait_synced()
+        scrub(self.site.admin, "--now", code=3)
+        assert self.read(), "the server does not need its standby for this damage"
+        self.link.allowance = float("inf")
+        wait_until(lambda: not self.read(), TOOL_LIMIT, 1)
         scrub(self.site.admin, "--now")
         assert self.standby.stop() == 0
         assert not (lost := self.read()), "%s are unreadable" % lost

@@ -16,7 +16,9 @@ import sessions
 from lib import erasure
 from lib.imapc import Lit
 from lib.push_service import Device
+from lib.standbys import recorded_epochs
 from model import FLAGS, FOLDERS, SHARED, TOPICS, Place, Sighting, script, token_in
+from sites import PARTITIONS
 from tally import Wrong, require
 
 AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing", "domains",
@@ -286,6 +288,10 @@ class Audits:
             status = standby.status()
             is_synced = status["state"] == "following" and (status["synced_ms"] or 0) > now_ms
             return None if is_synced else status
+
+        def act(action):
+            return subprocess.run(server.command() + ["--standby", action], env=server.env,
+                                  capture_output=True, text=True, timeout=LIMIT)
         standby, now_ms, server = self.site.standby, time.time() * 1000, self.site.clone("promoted")
         eventually(lag)
         standby.signal(signal.SIGSTOP)
@@ -295,7 +301,12 @@ class Audits:
                             ignore=shutil.ignore_patterns("reserve"))
         finally:
             standby.signal(signal.SIGCONT)
-        done = subprocess.run(server.command() + ["--standby", "force-promote"], env=server.env,
-                              capture_output=True, text=True, timeout=LIMIT)
+        # It follows, so the leaders have confirmed these epochs.
+        require(any(recorded_epochs(server.data, PARTITIONS)) and "warning" not in standby.status(),
+                "the standby lacks the main site's epochs")
+        done = act("promote")
+        require(done.returncode == 1 and "the main site is running" in done.stderr,
+                "the running main site does not prevent a promotion: %s", done)
+        done = act("force-promote")
         require(done.returncode == 0, "the copy cannot be promoted: %s", done.stderr)
         self.check_clone(server)
