@@ -39,7 +39,7 @@ NEW_IDENTITY = {
     "MailboxRow": "id uidvalidity created former came changed"}
 NO_SETTING = {
     "AccountRow": "last_login password_used ended_sessions followed follower_came kept_until",
-    "DirectoryRow": "member mta standby",
+    "DirectoryRow": "member mta standby epochs",
     "CountersRow": "uidnext highestmodseq exists unseen deleted bytes deleted_bytes horizon given "
                    "vanished_rows recent_from keywords_version floor apart mine overflow_uid",
     "TABLE": "POINTER PARTITION USAGE TOMBSTONE THREADREF DEDUP VANISHED CANDIDATE PURGE SHARE "
@@ -280,8 +280,8 @@ def test_a_domain_comes_back_with_every_setting(shop, is_interrupted):
     check_every_setting_has_a_rule(before)
     shop.ops("backup")
     delete_domain(shop)
-    delete_domain(shop, "mirror.example")
     if is_interrupted:
+        delete_domain(shop, "mirror.example")
         interrupt_restores(shop, Selection(set(), {SHOP}), lambda: check_closed(shop, BOB))
     _, result = shop.ops("restore", "--domain", "mirror.example", "--domain", SHOP, "--into")
     assert [text.split(":")[0] for text in result["not_restored"]] == (
@@ -311,18 +311,66 @@ def test_an_interrupted_restore_keeps_a_spammer_blocked(shop, client):
     check_mail(shop)
 
 
+def begin_restore(shop, name):
+    """Ends the run as soon as it has created the account."""
+    def stop():
+        raise TimeoutError
+
+    with pytest.raises(TimeoutError):
+        interrupt_restores(shop, Selection({name}, set()), stop)
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("shop", [{"TIDEMARK_PROTOCOL": "10"}], indirect=True)
+def test_passwords_set_during_a_restore_do_not_gain_the_role(shop):
+    shop.ask("POST", "/accounts", {"name": ANN, "password": None})
+    shop.ask("PUT", PAGE + "/role", {"role": "operator"})
+    shop.ops("backup")
+    shop.server.admin.delete(ANN)
+    begin_restore(shop, ANN)
+    shop.ask("PUT", PAGE, {"password": "secret"})
+    shop.ask("POST", PAGE + "/app-passwords", {"name": "my phone"})
+    shop.ops("restore", ANN, "--into")
+    now = shop.ask("GET", PAGE)
+    assert (now["role"], now["password"], now["app_passwords"]) == ("operator", False, [])
+
+
+@pytest.mark.parametrize("quota", [pytest.param({"storage": 16384}, marks=pytest.mark.ci),
+                                   *slow({"messages": 5})], ids=["storage", "messages"])
+def test_deleted_mail_may_exceed_the_free_quota(shop, quota):
+    shop.ask("PUT", "/accounts/joe/keep-deleted", {"days": 9})
+    with shop.client() as c:
+        append(c, range(6), size=3000)
+        expunge(c, "1:3")
+    shop.ask("PUT", "/accounts/joe/quota", quota)
+    shop.ops("backup")
+    shop.server.admin.delete("joe")
+    shop.ops("restore", "joe", "--into")
+    with shop.client() as c:
+        assert sorted(mails(c, "Deleted mail")[0]) == ["0", "1", "2"]
+
+
+def test_an_operators_block_is_not_taken_for_an_unfinished_restore(shop):
+    reason = "This account is being restored"
+    shop.ops("backup")
+    shop.ask("PUT", "/accounts/joe", {"password": "not stolen"})
+    shop.ask("PUT", "/accounts/joe/access", {"blocked": reason})
+    assert "previous password" not in shop.ops("restore", "joe", "--into")[0]
+    assert shop.ask("GET", "/accounts/joe")["blocked"] == reason
+
+
 def test_an_account_stays_closed_until_the_command_is_repeated(shop):
     def status(page, body):
         return shop.server.admin.request("PUT", "/accounts/joe" + page, body)[0]
 
-    def stop():
-        raise TimeoutError
-
+    as_user(shop, "joe", "CREATE Work")
+    assert status("/quota", {"mailboxes": 2}) == 200
     shop.ops("backup")
     assert status("/settings", {"content": {"row": {}}}) == 409
     shop.server.admin.delete("joe")
-    with pytest.raises(TimeoutError):
-        interrupt_restores(shop, Selection({"joe"}, set()), stop)
+    begin_restore(shop, "joe")
+    assert status("/limits", {"commands": 500}) == 409
+    assert shop.server.admin.request("POST", "/accounts/joe/app-passwords", {"name": "a"})[0] == 409
     assert recipient_status(shop, "joe") == 450
     assert status("/access", {"blocked": None}) == status("", {"password": "secret"}) == 409
     assert status("/settings", {"content": {"row": {"origin": "another"}}}) == 409
@@ -332,7 +380,8 @@ def test_an_account_stays_closed_until_the_command_is_repeated(shop):
         assert status("/settings", {"content": {"row": row}}) == 400, row
     assert "unfinished" in shop.ops("restore", "joe", code=1)[0]
     shop.ops("restore", "joe", "--into")
-    as_user(shop, "joe")
+    as_user(shop, "joe", "SELECT Work")
+    assert shop.ask("GET", "/accounts/joe/quota")["mailboxes"]["limit"] == 2
     assert recipient_status(shop, "joe") == 250
 
 

@@ -95,7 +95,7 @@ static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
 			      "the account has too many application passwords, or too many with "
 			      "hashes imported from another server");
 	} else {
-		pending_failed(p, r->outcome);
+		pending_op_failed(p, r);
 	}
 }
 

@@ -52,7 +52,7 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 	if (result->outcome == TM__OUTCOME__DONE)
 		pending_tell_account(p, limits_json);
 	else
-		pending_failed(p, result->outcome);
+		pending_op_failed(p, result);
 }
 
 void pace_put(struct account_routes *a, struct request *r)

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import base64
+import re
 
 from tidemark.admin import Json, Refused, path_part
 from tidemark.backup.back import SENDING, SENT
@@ -11,9 +12,18 @@ from tidemark.backup.single_settings import FORWARDING, ROLES, send_singly
 from tidemark.messages import Trouble, say
 from tidemark.migrate.admin import page_of
 
-# The reason of the block. Before protocol 11, it is the only mark of an unfinished restore.
+# The reason of the block. An operator may give the same reason, so it marks nothing by itself.
 CLOSED = "This account is being restored"
 SUBMISSIONS = SENDING + "submission"  # these refer to ids that the restored messages do not have
+
+
+def unfinished_origin(account: Json) -> str | None:
+    """Returns the lineage from which the account is being restored, if it is. Before protocol 11,
+    only the reason of its block records that."""
+    if account.get("restoring"):
+        return str(account["origin"])
+    mark = re.fullmatch(CLOSED + r" \(origin ([\d-]+)\)", account.get("blocked") or "")
+    return mark[1] if mark else None
 
 
 def quota_of(account: SavedAccount) -> Json:
@@ -23,8 +33,11 @@ def quota_of(account: SavedAccount) -> Json:
 
 def create_closed(r: Recreation, account: SavedAccount) -> None:
     plain: Json = {"name": account.name, "password": None}
-    closed = {**plain, "blocked": CLOSED, "groups": account.settings["account"]["groups"]}
+    reason = "%s (origin %s)" % (CLOSED, account.identity.lineage())
+    closed = {**plain, "blocked": reason, "groups": account.settings["account"]["groups"]}
     if quota := quota_of(account):
+        if "mailboxes" in quota:  # The folders may exceed it, so finish() sets it.
+            quota["mailboxes"] = None
         closed["quota"] = quota
     for body in {**closed, "origin": account.identity.lineage()}, closed:
         try:
@@ -35,7 +48,7 @@ def create_closed(r: Recreation, account: SavedAccount) -> None:
                 raise
     r.admin.post("/accounts", plain)  # before protocol 7
     with r.trying("%s behind a block" % account.name):
-        r.admin.ask("PUT", page_of(account.name, "/access"), {"blocked": CLOSED})
+        r.admin.ask("PUT", page_of(account.name, "/access"), {"blocked": reason})
     if quota:
         r.admin.ask("PUT", page_of(account.name, "/quota"), quota)
 
@@ -52,13 +65,13 @@ def begin(r: Recreation, account: SavedAccount) -> None:
         return
     if now is None:
         create_closed(r, account)
-    elif now["blocked"] != CLOSED:
+    elif not unfinished_origin(now):
         if r.name_now(account):
             r.names.append(account.name)
         else:
             r.omit("the account " + account.name, "another account has its name")
         return
-    elif now.get("origin", lineage) != lineage:
+    elif unfinished_origin(now) != lineage:
         raise Trouble("%s is being restored from another account with this name; repeat that "
                       "restore, or delete the account" % account.name)
     r.closed.append(account)
@@ -115,6 +128,8 @@ def finish(r: Recreation, account: SavedAccount) -> None:
         r.omit("the default quota of " + account.name, "it has received that of its domain")
     if {"none": False, "limit": 0} in (account.settings["quota"] or {}).values():
         r.omit("the quota of 0 of " + account.name, "only SETQUOTA can set it")
+    if limit := quota_of(account).get("mailboxes"):
+        r.admin.ask("PUT", page_of(account.name, "/quota"), {"mailboxes": limit})
     if "origin" in now:
         r.admin.ask("PUT", page_of(account.name, "/settings"), {"content": {
             "row": row, "entries": [{"name": k, "value": v} for k, v in entries.items()]}})

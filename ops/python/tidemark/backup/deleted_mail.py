@@ -4,6 +4,10 @@ No client can add messages to that folder, so they are stored in another one and
 """
 from __future__ import annotations
 
+import math
+import re
+from collections.abc import Iterator
+
 from tidemark.backup.back import MADE, Back, Known, known, same
 from tidemark.backup.words import counted
 from tidemark.imap import Refused, set_text
@@ -25,6 +29,20 @@ def missing(back: Back, source: str, target: str) -> list[Known]:
     return [m for m in old if m.uid not in present]
 
 
+def portions(now: Tidemark, messages: list[Known]) -> Iterator[list[Known]]:
+    """Staged messages count toward the quota, so each portion fits into what is left of it."""
+    free = {what: int(limit) - int(used) for answer in now.imap.ask("GETQUOTAROOT INBOX")
+            for what, used, limit in re.findall(rb"(STORAGE|MESSAGE) (\d+) (\d+)", answer)}
+    first = size = 0
+    for i, message in enumerate(messages):
+        size += message.size
+        if i > first and (size > free.get(b"STORAGE", math.inf) * 1024
+                          or i - first >= free.get(b"MESSAGE", math.inf)):
+            yield messages[first:i]
+            first, size = i, message.size
+    yield messages[first:]
+
+
 def expunge_staged(now: Tidemark) -> None:
     uids = sorted(m.uid for m in known(now.open(STAGING)))
     now.select(STAGING)
@@ -33,7 +51,6 @@ def expunge_staged(now: Tidemark) -> None:
                      % set_text(uids[i:i + BATCH_MESSAGES]))
         now.imap.ask("EXPUNGE")
     now.imap.ask("UNSELECT")
-    now.delete(STAGING)
 
 
 def restore_deleted_mail(back: Back) -> None:
@@ -47,10 +64,13 @@ def restore_deleted_mail(back: Back) -> None:
     try:
         if STAGING in back.here:  # from an interrupted run
             expunge_staged(back.now)
+            back.now.delete(STAGING)
         if messages := missing(back, source, target):
             back.now.create(STAGING)
-            back.messages(back.then.open(source), messages, STAGING)
-            expunge_staged(back.now)
+            for portion in portions(back.now, messages):
+                back.messages(back.then.open(source), portion, STAGING)
+                expunge_staged(back.now)
+            back.now.delete(STAGING)
             if left := missing(back, source, target):
                 back.result.problems.append("%s: cannot restore %s" % (
                     target, counted(len(left), "message", "messages")))

@@ -63,9 +63,25 @@ def restore_outsiders(r: Recreation, name: str) -> None:
                     r.admin.get(page)["addresses"] + addresses))})
 
 
+def restore_domain_aliases(r: Recreation, name: str) -> None:
+    """The deletion has turned its domain aliases into ordinary domains."""
+    for other, row in r.saved.below("domain/", "domain"):
+        if row["alias_of"] != name or other in r.domains:
+            continue
+        what, now = "%s as an alias of %s" % (other, name), r.find(domain_page(other))
+        if not now or now["created"] != row["created"]:
+            r.omit(what, other + " was deleted")
+        elif now["alias_of"] not in (None, name):
+            r.omit(what, "it is an alias of %s now" % now["alias_of"])
+        else:
+            with r.trying(what):
+                r.admin.ask("PUT", domain_page(other), {"alias_of": name})
+
+
 def finish(r: Recreation, name: str) -> None:
     restore_keys(r, name)
     restore_outsiders(r, name)
+    restore_domain_aliases(r, name)
     if limits := sending_limits(r.saved.rows.get("sent/" + name, {}).get("send_counter", "")):
         r.admin.ask("PUT", domain_page(name, "/sending"), limits)
     for token, row in r.saved.below("token/", "token"):

@@ -15,8 +15,7 @@ from tidemark.messages import Trouble
 
 def refuse_unfinished(saved: Saved) -> None:
     names = [name for name, row in saved.domains.items() if row["restoring"]] + [
-        a.name for a in saved.selected
-        if a.settings["account"]["blocked"] == account_settings.CLOSED]
+        a.name for a in saved.selected if account_settings.unfinished_origin(a.settings["account"])]
     if names:
         raise Trouble("the backup was made during a restore of %s, and lacks its settings; "
                       "specify a time before the deletion with --at" % names[0])

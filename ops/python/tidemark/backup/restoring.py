@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterable
 from contextlib import closing, suppress
 
-from tidemark.backup.account_settings import CLOSED
+from tidemark.backup.account_settings import CLOSED, unfinished_origin
 from tidemark.backup.audit import audit_of, lack_text
 from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
@@ -183,7 +183,9 @@ class Restoring:
             row = row or self.here.admin.get(page_of(name))
             if (identity := identity_of(self.here.admin, name)).renamed or identity.origin:
                 self.identities[name] = identity
-        return row is not None and row.get("blocked") != CLOSED
+        if row and row.get("blocked") == CLOSED:  # The list does not show the server's mark.
+            row = self.here.admin.get(page_of(name))
+        return row is not None and not unfinished_origin(row)
 
     def run(self) -> int:
         wanted = list(dict.fromkeys(self.options.names))

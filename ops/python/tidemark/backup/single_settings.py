@@ -5,7 +5,7 @@ block that marks the restore as unfinished.
 """
 from __future__ import annotations
 
-from tidemark.admin import Json
+from tidemark.admin import Json, path_part
 from tidemark.backup.back import SENDING
 from tidemark.backup.recreation import Recreation
 from tidemark.backup.saved import ADDRESSES, words_of
@@ -34,8 +34,19 @@ def hash_of(row: Json) -> str:
     return "{%(mechanism)s}%(iterations)d,%(salt)s,%(stored_key)s,%(server_key)s" % dict(best)
 
 
+def remove_passwords(r: Recreation, name: str, now: Json) -> None:
+    """Support or a domain token may have set some, and would gain the account's role."""
+    if now.get("password"):
+        r.admin.ask("PUT", page_of(name), {"password": None})
+    for app in now.get("app_passwords", ()):
+        r.admin.ask("DELETE", page_of(name, "/app-passwords/" + path_part(app["name"])))
+
+
 def send_singly(r: Recreation, name: str, row: Json, entries: dict[str, str]) -> None:
+    if row["role"]:  # From here on, no lower role can change the account.
+        r.admin.ask("PUT", page_of(name, "/role"), {"role": ROLES[row["role"]]})
     now = r.find(page_of(name)) or {}
+    remove_passwords(r, name, now)
     forwarding, factor = words_of(entries.get(FORWARDING, "")), row["second_factor"]
     bodies = {
         "/groups": row["groups"] and {"groups": row["groups"]},
@@ -46,16 +57,13 @@ def send_singly(r: Recreation, name: str, row: Json, entries: dict[str, str]) ->
         "/forwarding": forwarding and {"to": forwarding[1:], "keep_copy": forwarding[0] == "copy"},
         "/second-factor": factor and not now.get("second_factor") and {
             key: factor[key] for key in ("secret", "recovery_hashes")},
-        "/role": row["role"] and {"role": ROLES[row["role"]]},
         "": hash_of(row) and {"hash": hash_of(row)},
     }
     for page, body in bodies.items():
         if body:
             r.admin.ask("PUT", page_of(name, page), body)
     for app in row["app_passwords"]:
-        if all(app["name"] != other["name"] for other in now.get("app_passwords", ())):
-            r.admin.post(page_of(name, "/app-passwords"),
-                         {"name": app["name"], "hash": app["hash"]})
+        r.admin.post(page_of(name, "/app-passwords"), {"name": app["name"], "hash": app["hash"]})
     if row["secured"]:
         r.omit("the revocation of the access tokens of " + name,
                "the cluster is not finalized; secure the account again")
