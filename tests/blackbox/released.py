@@ -114,6 +114,8 @@ def write(s, protocol):
         s.admin.checked("PUT", "/accounts/joe/quota", {"messages": 9})
         assert sieve(s).okay("PUTSCRIPT", "filter", SCRIPT)
         assert sieve(s).okay("SETACTIVE", "filter")
+    if protocol >= 10:
+        s.admin.checked("PUT", "/accounts/joe/sending", {"hour": 7})
 
 
 def write_began(s):
@@ -133,6 +135,9 @@ def read(s, protocol):
     """All that clients find there, in the order of ASKED; as JSON has it."""
     people = {who: log_in(s, who) for who in ("joe", "ann")}
     found = [told(people[who].okay(what)) for since, who, what in ASKED if since <= protocol]
+    if protocol >= 10:
+        found += [s.admin.checked("GET", "/accounts/joe/sending")["account"]["hour"]["limit"],
+                  s.admin.checked("GET", "/accounts/joe/audit")["entries"]]
     return json.loads(json.dumps(found))
 
 

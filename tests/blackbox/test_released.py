@@ -48,7 +48,7 @@ def test_the_history_of_an_earlier_release_is_read_and_continued(old):
     assert trace(s, "joe", "--folder", "Box")[0] == 0
 
 
-@pytest.mark.parametrize("protocol", [1, 5, 6, 8, 9])
+@pytest.mark.parametrize("protocol", [1, 5, 6, 8, 9, 10])
 def test_all_is_there_and_goes_on(old, protocol):
     s, found = old(protocol)
     assert released.read(s, protocol) == found

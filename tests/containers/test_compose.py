@@ -16,10 +16,10 @@ from projects import (ANN, DOMAIN, PASSWORD, STRANGER, Project, address_of, even
                       message, smtp)
 from tidemark import certificates
 
-# No earlier release has an image, but a debug build can speak the previous protocol.
+# A debug build that speaks the previous protocol replaces the image of that release.
 EARLIER_IMAGE = """FROM localhost/tidemark
 COPY tidemarkd /usr/sbin/
-ENV TIDEMARK_PROTOCOL=9
+ENV TIDEMARK_PROTOCOL=10
 """
 
 
