@@ -311,6 +311,15 @@ def test_an_interrupted_restore_keeps_a_spammer_blocked(shop, client):
     check_mail(shop)
 
 
+@pytest.mark.ci
+def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
+    shop.ops("backup")
+    shop.server.admin.delete("joe")
+    assert "warning" not in shop.ops("restore", "joe", "--into")[0]
+    shop.ops("backup")
+    assert "a time before the deletion" in shop.ops("restore", "joe", "--into")[0]
+
+
 def begin_restore(shop, name):
     """Ends the run as soon as it has created the account."""
     def stop():

@@ -140,6 +140,13 @@ class Restoring:
                 "Restoring it into the current account (created %s), which may belong to a "
                 "different user" % (name, time_text(then.created), time_text(now.created)))
 
+    def warn_if_recreated(self, then: Identity, name: str) -> None:
+        """Warns if the newest backup may have saved the result of an interrupted restore."""
+        if then.origin and not self.options.at:
+            say("%s: warning: the backup was made after a restore had recreated this account (%s). "
+                "If that restore was interrupted, repeat it with --at and a time before the "
+                "deletion" % (name, time_text(then.created)))
+
     def from_run(self, at: int, share: Share, wanted: list[str], is_whole: bool,
                  others: Runs) -> list[str]:
         """Returns the accounts that this run does not have, or of which one of the `others` has a
@@ -164,6 +171,7 @@ class Restoring:
                     continue
                 current = identity_of(self.here.admin, name)
                 self.warn_if_earlier(earlier, current, name)
+                self.warn_if_recreated(earlier, name)
                 then, now = there.account(called[name]), self.here.account(name)
                 try:
                     self.results.append(self.account(then, now, name, reached,
