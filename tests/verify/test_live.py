@@ -10,6 +10,9 @@ import pytest
 from lib.checker_progress import wait_for_progress
 from lib.jmapc import serve
 from lib.server import ROOT, binary
+from tidemark.cli.__main__ import execute
+from tidemark.cli.table import load
+from tidemark.verify import program
 
 ALONE = {"setup", "claims", "notes", "registers", "appends", "moves", "replicas"}
 NOT_EVERYWHERE = {"notes", "seen"}   # annotations of messages, and a \\Seen of everybody's own
@@ -74,6 +77,18 @@ def test_jmap_beside_imap(server, tmp_path):
     assert code == 0 and v["notes"]["caches of JMAP that were compared with IMAP"] >= 4, err
     assert v["notes"]["pairs of concurrent JMAP updates that were compared with both orders"] > 0
     assert verdict(start("--check", tmp_path / "history"))[1]["notes"] == v["notes"]
+
+
+def test_jmap_gets_a_verdict_if_the_time_is_up_before_its_first_round(server, monkeypatch):
+    go = program.go
+
+    def start_late(run, *arguments):
+        run.time_up.set()
+        go(run, *arguments)
+    monkeypatch.setattr(program, "go", start_late)
+    monkeypatch.setenv("ME", "ops/verify")
+    assert execute(load("verify"), [*account(server.ports["imap"]), *jmap(server), "--only", "jmap",
+                                    "--seconds", "1"]) == 0
 
 
 def test_with_tls(server):

@@ -158,7 +158,8 @@ class Judge(Client):
             op.update(round=self.number, lasting=self.stage.scope.lasting,
                       boxes={i: [name[own:], some] for i, (name, some) in boxes.items()})
             self.end(op, "OK")
-            self.rounds.start, self.counted = fresh, True
+            # The followers have caches only after the first round, so that cannot be the last.
+            self.rounds.start, self.counted = fresh, self.rounds.start is not None
 
     def ask_followers(self) -> None:
         self.rounds.open = self.number
