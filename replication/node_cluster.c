@@ -45,6 +45,7 @@ struct node_cluster {
 	_Atomic bool listed;
 	_Atomic int64_t health_since;
 	_Atomic bool is_refused;
+	_Atomic bool is_draining;
 
 	pthread_mutex_t mutex; /* of: */
 	GHashTable *removed;   /* a set of node ids */
@@ -115,13 +116,24 @@ void node_cluster_note(struct node *n, unsigned loop, partition_id p, const stru
 
 /* ---- events; thread: loop 0 ---- */
 
-static void refuse(struct node_cluster *c, const char *why)
+static void stop_node(struct node_cluster *c, enum log_level level, const char *why)
 {
-	log_error(why, LOG_U64("node", c->node->db->identity.node),
-		  LOG_STR("cluster", c->node->db->identity.cluster));
+	log_at(level, why, LOG_U64("node", c->node->db->identity.node),
+	       LOG_STR("cluster", c->node->db->identity.cluster), LOG_END);
 	atomic_store(&c->is_refused, true);
 	if (c->options->refused != NULL)
 		c->options->refused(c->options->data);
+}
+
+static void refuse(struct node_cluster *c, const char *why)
+{
+	stop_node(c, LOG_LEVEL_ERROR, why);
+}
+
+static void stop_after_drain(struct loop_alarm *removal)
+{
+	stop_node((struct node_cluster *)removal, LOG_LEVEL_INFO,
+		  "stopping: this node was removed from the cluster after its drain");
 }
 
 static void refuse_as_removed(struct loop_alarm *removal)
@@ -171,12 +183,14 @@ static void on_node(struct node_cluster *c, const struct node_row *row)
 		(void)g_hash_table_add(c->removed, GUINT_TO_POINTER(row->id.v));
 	(void)pthread_mutex_unlock(&c->mutex);
 	if (row->id.v == c->node->db->identity.node) {
-		if (row->state != NODE_REMOVED)
+		if (row->state != NODE_REMOVED) {
+			c->is_draining = row->state == NODE_DRAINING;
 			return;
+		}
 		/* Its peers ignore it, so its clients would hang. */
 		heartbeat_leave(peers_heartbeat(peers));
 		loop_alarm_set(c->node->loops[0], &c->removal, REMOVED_GRACE_MILLISECONDS,
-			       refuse_as_removed);
+			       c->is_draining ? stop_after_drain : refuse_as_removed);
 		return;
 	}
 	if (row->state == NODE_REMOVED)

@@ -53,7 +53,7 @@ def test_a_node_comes_and_another_is_drained_and_removed(make_cluster):
     c.wait_until(lambda _: c.process_state("nodes", {"id": gone}) == "down", what="stopped")
     with open(os.path.join(c.data(x), "nodes")) as f:  # Backups and `recover` rely on it.
         assert '"state":"removed"' in f.read()
-    assert "this node was removed from the cluster" in c.log(gone)
+    assert 'level=info msg="stopping: this node was removed from the cluster' in c.log(gone)
     assert "peer unreachable" not in c.log(gone).rpartition("surplus replica deleted")[2]
     c.ops("remove", "--node", gone)
     c.ops("status")
