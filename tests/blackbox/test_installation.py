@@ -13,8 +13,9 @@ from lib.backups import Place, append, mails
 from lib.erasure import run_erase
 from lib.standbys import LISTEN, Link, Site, run_command, standby_port
 from lib.waiting import wait_until
+from tidemark.admin import Admin
 from tidemark.backup import everything
-from tidemark.backup.abandoned import Membership
+from tidemark.backup.abandoned import Membership, find_abandoned
 from tidemark.backup.unfinished import whole_or_nothing
 from tidemark.backup.vault import Run, Share
 from tidemark.messages import Trouble
@@ -145,6 +146,13 @@ def test_a_restore_that_has_moved_some_files_can_be_repeated(tmp_path, interrupt
     with pytest.raises(Trouble, match="not empty"):
         restore("third")
     assert [p.read_text() for p in tmp_path.iterdir()] == ["second"] * 3
+
+
+def test_no_other_machine_is_asked_for_its_backups():
+    """It would log a refused request at each `status`."""
+    with mock.patch.object(Admin, "text") as request:
+        assert find_abandoned(Admin("192.0.2.1:1080")) is None
+    request.assert_not_called()
 
 
 def test_the_backups_of_a_reinstalled_server(place):

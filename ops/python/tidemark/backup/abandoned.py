@@ -8,6 +8,7 @@ import os
 import re
 import shlex
 import shutil
+import socket
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -85,10 +86,28 @@ def record_directory(data: str, vault: Vault) -> None:
                              "\n".join([*known, vault.path][-DIRECTORIES_MAX:]) + "\n")
 
 
+def may_read_directories(admin: Admin) -> bool:
+    """Returns False for another machine's server, and for a user without access to this machine's.
+    Such a server would refuse to name its directory, and log a warning."""
+    data = Machine().data
+    if os.path.exists(data) and not os.access(data, os.R_OK):
+        return False
+    if admin.at.startswith("/"):
+        return True
+    for family, kind, _, _, address in socket.getaddrinfo(admin.connection().host, 0,
+                                                          type=socket.SOCK_STREAM):
+        with suppress(OSError), socket.socket(family, kind) as s:
+            s.bind(address)  # works only for an address of this machine
+            return True
+    return False
+
+
 def find_abandoned(admin: Admin) -> list[Share] | None:
     """Searches the directories to which a server on this machine was backed up. Returns None if
     they cannot be read from here."""
     try:
+        if not may_read_directories(admin):
+            return None
         members = membership_of(admin)
         if data_says(members.data, "cluster") != members.cluster:
             return None
