@@ -163,6 +163,18 @@ void sign_out_applied(struct partition *p, const Tm__Record *r, bool now)
 		tell_all(p->owner, &what);
 }
 
+void sign_out_forget_changes(const struct partition *p)
+{
+	GArray *list = p->owner->sign_outs->repeated;
+
+	for (guint i = list->len; i-- > 0;) {
+		const struct sign_out *old = &g_array_index(list, struct repeated, i).what;
+
+		if (old->partition.v == p->id.v && old->credentials != 0)
+			g_array_remove_index(list, i);
+	}
+}
+
 /* By who leads now, which need not be who led then. */
 static void repeat(const struct owner *o, struct repeated *r)
 {

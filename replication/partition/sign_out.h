@@ -25,6 +25,9 @@ void sign_outs_free(struct sign_outs **s);
 /* This record was committed: if it ends sessions, tell everybody, `now` (we led when it was made)
  * or once we lead. Thread: the partition's loop, as of all here. */
 void sign_out_applied(struct partition *p, const Tm__Record *r, bool now);
+/* Forgets the partition's changes of credentials. A snapshot may contain later ones, so repeating
+ * them would end valid sessions. Deletions stay true. */
+void sign_out_forget_changes(const struct partition *p);
 /* Another node says so (PEER_SIGN_OUT): tell the loops of this one. */
 void sign_out_take(const struct partition *p, const struct transport_message *m);
 /* Say again what is due. Each second. */

@@ -7,6 +7,8 @@ import time
 import pytest
 
 from lib.clusters import held, spread
+from lib.lost_bodies import erase
+from lib.waiting import let_time_pass, wait_until
 from loads import STALL_LIMIT, Tally, fill, subjects
 
 PARTITIONS = 16
@@ -59,6 +61,30 @@ def test_a_node_comes_and_another_is_drained_and_removed(make_cluster):
     c.ops("status")
     assert c.ids() == left
     print("longest stall %.2f s" % t.longest)
+
+
+@pytest.mark.ci
+def test_a_node_that_has_missed_a_new_password_ends_no_session_when_it_leads_again(make_cluster):
+    c = make_cluster(3, partitions=3, options=["copies: 2"], args="--collect-after 3")
+    a = c.account()
+    x = c.others(a.owner)[0]
+    partition = c.admin(x).checked("GET", "/cluster/owner/" + a.name)["partition"]
+    c.admin(x).passwd(a.name, "the-first-change")
+    c.ops("drain", "--node", a.owner)
+    c.wait_for_log(a.owner, lambda log: str(partition) in DELETED.findall(log), what="deleted")
+    a.password = "the-second-change"
+    c.admin(x).passwd(a.name, a.password)
+    erase(c.admin(x), c.account().name)  # This truncates the logs, so the node needs a snapshot.
+    session = c.connect(a.owner, a)
+    c.ops("drain", "--node", a.owner, "--undo")
+    c.ops("drain", "--node", x)
+    c.wait_healthy()
+    c.ops("stop", "--node", x)
+    c.ops("stop", "--node", c.others(a.owner, x)[0])
+    wait_until(lambda: c.owner(a.name) == a.owner)
+    assert 'snapshot installed" partition=%d ' % partition in c.log(a.owner)
+    let_time_pass(2, "a leader repeats its sign-outs every second")
+    session.okay("NOOP")
 
 
 def places(c, node):
