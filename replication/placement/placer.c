@@ -114,7 +114,7 @@ static void look_at(struct placer *p, struct known_node *n)
 	if (n->gone == was_gone)
 		return;
 	p->stale = true;
-	if (p->elected && n->gone)
+	if (p->elected && n->gone && n->row.state != NODE_REMOVED)
 		log_warn(placer_is_here(p, n)
 				 ? "a node's lanes stay blocked; re-replicating its partitions"
 				 : "node presumed dead; re-replicating its partitions",

@@ -4,11 +4,14 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 /* ---- a cluster of fakes ---- */
 
@@ -491,6 +494,13 @@ START_TEST(the_lost_are_removed_but_not_the_living)
 	ck_assert_int_eq(t->last_rc, OK);
 	ck_assert_int_eq(t->rows[4].state, NODE_REMOVED);
 	ck_assert_uint_eq(node_at(t, 1).replicas, 256);
+	int log = memfd_create("log", MFD_CLOEXEC); /* Its silence causes no warning. */
+
+	log_set_fd(log);
+	pass(t, NODE_GONE_SECONDS * 1000 / PLACER_TICK_MILLISECONDS);
+	log_set_fd(STDERR_FILENO);
+	ck_assert_int_eq(lseek(log, 0, SEEK_END), 0);
+	close(log);
 	town_free(t);
 }
 END_TEST
