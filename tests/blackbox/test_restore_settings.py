@@ -18,7 +18,8 @@ from lib.waiting import let_time_pass, wait_until
 from tidemark.admin import Admin
 from tidemark.backup.choose import newest_before
 from tidemark.backup.recreating import recreate
-from tidemark.backup.saved import Selection, saved_settings, settings_in
+from tidemark.backup.saved import (Partition, Saved, SavedAccount, Selection, saved_settings,
+                                   settings_in)
 from tidemark.backup.session import Server
 from tidemark.backup.single_settings import sending_limits
 from tidemark.backup.vault import Vaults
@@ -318,6 +319,17 @@ def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
     assert "warning" not in shop.ops("restore", "joe", "--into")[0]
     shop.ops("backup")
     assert "a time before the deletion" in shop.ops("restore", "joe", "--into")[0]
+
+
+def test_of_two_saved_accounts_with_one_name_only_the_newer_returns():
+    def partition(key, created):
+        row = {"name": key, "current_name": ANN, "id": 1, "former_names": [], "created": created,
+               "origin": ""}
+        line = {"account": row, "annotations": {}, "folders": {}}
+        return Partition([1, 1], [SavedAccount(line, created, selection)])
+    selection = Selection({ANN}, set())
+    saved = Saved([partition(OLD, 1), partition(ANN, 3), partition(BOB, 2)], selection)
+    assert [account.key for account in saved.selected] == [ANN]
 
 
 def begin_restore(shop, name):

@@ -214,7 +214,8 @@ class Restoring:
         # A deleted account that had been renamed is not in the partition of its name.
         is_whole = bool(gone or domains) or any(i.origin for i in self.identities.values())
         # The second pass finds the accounts that the latest state of their partition lacks.
-        for others in (runs, []) if len(runs) > 1 else ([],):
+        passes: list[Runs] = [runs, []] if len(runs) > 1 else [[]]
+        for others in passes:
             for at, share in runs:
                 if wanted:
                     wanted = self.from_run(at, share, wanted, is_whole, others)

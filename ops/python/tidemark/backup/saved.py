@@ -14,7 +14,7 @@ from tidemark.admin import Json
 from tidemark.backup.back import SENDING
 from tidemark.backup.choose import near
 from tidemark.backup.identity import Identity
-from tidemark.backup.positions import may_have_been_cut_off
+from tidemark.backup.positions import partitions_behind
 from tidemark.backup.unpack import Wanted, as_if_alone, configured, die_with_parent, unpacked
 from tidemark.backup.vault import Share
 from tidemark.backup.words import size_text, time_text
@@ -74,7 +74,9 @@ class Saved:
         self.domains = {name: row for name in sorted(selection.domains)
                         if (row := self.domain(name))}
         found = Selection(selection.accounts, set(self.domains))
-        self.selected = [a for a in self.accounts.values() if found.has(a.name)]
+        # An outdated copy of another partition may have an earlier account with the same name.
+        by_age = sorted(self.accounts.values(), key=lambda a: a.identity.created)
+        self.selected = list({name_key(a.name): a for a in by_age if found.has(a.name)}.values())
 
     def domain(self, name: str) -> Json | None:
         """Returns the row of a domain that is active or suspended."""
@@ -134,7 +136,7 @@ def saved_settings(program: str, runs: list[tuple[int, Share]], moment: float,
         return bool(part.selected or part.domains)
 
     for i, source in enumerate(sources):
-        needs_others = source.run.missing or may_have_been_cut_off(source, runs)
+        needs_others = source.run.missing or partitions_behind(source, runs)
         copies = [read(i)] + [read(k) for k, other in enumerate(sources)
                               if needs_others and other.run.cluster == source.run.cluster]
         saved = Saved([max(same, key=lambda p: (has_wanted(p), p.position))
