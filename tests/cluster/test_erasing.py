@@ -56,7 +56,7 @@ def test_moves_and_restarts_do_not_reopen_an_erasure(make_cluster):
 
 
 @pytest.mark.ci
-def test_a_snapshot_brings_no_words_of_an_erased_account(make_cluster, monkeypatch):
+def test_a_snapshot_brings_no_words_of_an_erased_account(make_cluster):
     """The old replicas are busy with a slow pass, so their search indexes still have the words."""
     def is_done(node):
         return cluster.admin(4).checked("GET", path)["nodes"][node - 1]["done"]
@@ -72,8 +72,9 @@ def test_a_snapshot_brings_no_words_of_an_erased_account(make_cluster, monkeypat
     path = request_erasure(cluster, 4, cluster.account().name)  # Its passes truncate the log.
     wait_until(lambda: all(map(is_done, cluster.ids())), step=0.2)
 
-    monkeypatch.setenv("TIDEMARKD_ERASURE_RATE", "1K")
     for node in 1, 2, 3:
+        with open("%s/node%d/tidemarkd.yaml" % (cluster.dir, node), "a") as f:
+            f.write("erasure: {rate: 1K}\n")
         cluster.kill(node)
         cluster.start(node)
         cluster.wait_healthy()
