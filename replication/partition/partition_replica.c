@@ -8,6 +8,7 @@
 #include "replication/partition/peers.h"
 #include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/sign_out.h"
 #include "replication/partition/snapshot.h"
 #include "replication/replica/config_row.h"
 #include "storage/base/clock.h"
@@ -410,6 +411,7 @@ void partition_on_installed(struct partition *p, struct log_pos pos, struct pgen
 		return;
 	}
 	partition_forget_rows(p);
+	sign_out_forget_changes(p);
 	p->accounts.values = *v;
 	rc = partition_read_outbox(p);
 	if (rc == OK)

@@ -5,7 +5,6 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/shared.h"
-#include "replication/partition/sign_out.h"
 #include "replication/snapshot/snapshot_installer.h"
 #include "replication/snapshot/snapshot_receiver.h"
 #include "replication/snapshot/snapshot_sender.h"
@@ -254,7 +253,6 @@ static void on_installed(void *data, int rc)
 	struct partition_values values = values_of(s->installer);
 
 	snapshot_installer_free(&s->installer);
-	sign_out_forget_changes(p);
 	partition_on_installed(p, pos, rows, &values, rc);
 }
 
