@@ -16,10 +16,10 @@ from projects import (ANN, DOMAIN, PASSWORD, STRANGER, Project, address_of, even
                       message, smtp)
 from tidemark import certificates
 
-# A debug build that speaks the previous protocol replaces the image of that release.
+# A debug build plays an earlier release. Its protocol has no DKIM keys, so `finalize` is visible.
 EARLIER_IMAGE = """FROM localhost/tidemark
 COPY tidemarkd /usr/sbin/
-ENV TIDEMARK_PROTOCOL=10
+ENV TIDEMARK_PROTOCOL=9
 """
 
 
