@@ -300,7 +300,7 @@ room(server/standby USES server/admin server/config server/directory server/fron
 room(server/admin/routes USES server/standby replication/standby
 	server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
-	server/sieve server/push server/jmap/send storage/change)
+	server/sieve server/push server/jmap/send storage/change storage/erase)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
 	storage/change server/front server/auth server/config)
 include(server/console/files.cmake)

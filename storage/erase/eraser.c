@@ -6,6 +6,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
 #include "storage/erase/eraser_private.h"
+#include "storage/erase/erasure_id.h"
 #include "storage/state/deletions.h"
 
 #include <assert.h>
@@ -16,6 +17,8 @@ enum {
 	TICK_MILLISECONDS = 1000,
 	COLLECTIONS_MAX = 3,
 	SHORT_COLLECTION_SECONDS = 60,
+	LATE_MIN_SECONDS = 60,   /* ER6; clocks may differ by this much */
+	LATE_MAX_SECONDS = 3600, /* an older time may come from a random id or a wrong clock */
 	FIRST_WAIT_MILLISECONDS = 50, /* grows while a round cannot advance, up to: */
 	LONGEST_WAIT_MILLISECONDS = 10 * 1000,
 	REPORT_WAIT_MILLISECONDS = 10 * 60 * 1000,
@@ -54,6 +57,12 @@ bool eraser_has_open_request(struct eraser *e)
 	return has;
 }
 
+/* ER6: returns whether work that starts now should be dated from a request at `when`. */
+static bool is_late_for(int64_t when, int64_t now)
+{
+	return now - when > LATE_MIN_SECONDS && now - when <= LATE_MAX_SECONDS;
+}
+
 static bool is_round_due(struct eraser *e)
 {
 	return eraser_has_open_request(e) || e->state.running != 0 ||
@@ -71,9 +80,10 @@ static void update(struct eraser *e)
 	e->settings = e->new_settings;
 	e->state.requests = e->requests;
 	pthread_mutex_unlock(&e->lock);
-	if (requests->served < requests->count)
-		e->state.requested =
-			requests->ring[(requests->count - 1) % ERASER_REQUESTS_MAX].when;
+	for (size_t i = 0; i < ERASER_REQUESTS_MAX; i++)
+		if (requests->ring[i].number > requests->served &&
+		    requests->ring[i].when > e->state.requested)
+			e->state.requested = requests->ring[i].when;
 	aside_keeper_step(e->keeper);
 	eraser_update_pending(e, now);
 	eraser_save(e, false);
@@ -156,14 +166,27 @@ static uint64_t applied_seq(struct eraser *e, partition_id id)
 	return applied.seq.v;
 }
 
-/* Returns the number of the requests that this collection serves. */
-static uint64_t begin_collection(struct eraser *e)
+/* What a collection covers. */
+struct collection_scope {
+	uint64_t requests; /* the first so many */
+	int64_t before;    /* the deletions before this time */
+	bool is_late;      /* ER6: that time precedes the start of the collection */
+};
+
+static struct collection_scope begin_collection(struct eraser *e)
 {
-	pthread_mutex_lock(&e->lock);
-	uint64_t requests = e->requests.count;
-	pthread_mutex_unlock(&e->lock);
+	const struct erasure_state *s = &e->state;
+	int64_t now = clock_real_seconds();
+	bool is_requested = s->requests.served < s->requests.count ||
+			    (s->running != 0 && s->running <= s->requested);
+	bool is_late = is_requested && is_late_for(s->requested, now);
+	struct collection_scope scope = { s->requests.count, is_late ? s->requested + 1 : now,
+					  is_late };
+
 	e->round++;
-	atomic_store(&e->collection_began_ms, clock_boot_ms());
+	/* Soon after a reboot this wraps around, which eraser_collection_seconds() undoes. */
+	atomic_store(&e->collection_began_ms,
+		     clock_boot_ms() - (uint64_t)(now - scope.before) * 1000);
 	for (unsigned i = 0; i < e->state.partition_count; i++) {
 		partition_id id = { (uint16_t)i };
 		bool has_rows = applied_seq(e, id) > 0;
@@ -176,7 +199,7 @@ static uint64_t begin_collection(struct eraser *e)
 		atomic_store(&e->signals[i].seq, 0);
 		pthread_mutex_unlock(&e->lock);
 	}
-	return requests;
+	return scope;
 }
 
 /* Returns what the collection waits for, or NULL if it is complete. */
@@ -206,21 +229,20 @@ static const char *collection_obstacle(struct eraser *e)
 }
 
 /* ER4. A later collection would raise the position, and make more copies suspect. */
-static void record_collection(struct eraser *e, partition_id id, int64_t began)
+static void record_collection(struct eraser *e, partition_id id, int64_t before)
 {
 	pthread_mutex_lock(&e->lock);
 	if (e->signals[id.v].is_answered && eraser_lacks_collection(e, id)) {
 		e->state.partitions[id.v].collected_seq = e->signals[id.v].leader_seq.v;
-		e->state.partitions[id.v].collected_at = began;
+		e->state.partitions[id.v].collected_at = before;
 	}
 	pthread_mutex_unlock(&e->lock);
 }
 
-/* Returns false if the eraser is stopping. *ret is as for begin_collection(). */
-static bool collect_rows(struct eraser *e, uint64_t *ret)
+/* Returns false if the eraser is stopping. */
+static bool collect_rows(struct eraser *e, struct collection_scope *ret)
 {
 	struct stall stall = { 0 };
-	int64_t began = clock_real_seconds();
 	const char *obstacle;
 
 	*ret = begin_collection(e);
@@ -232,9 +254,9 @@ static bool collect_rows(struct eraser *e, uint64_t *ret)
 		partition_id id = { (uint16_t)i };
 		int64_t *in_sync_at = &e->state.partitions[i].in_sync_at;
 
-		record_collection(e, id, began);
-		if (*in_sync_at != 0 && *in_sync_at < began)
-			*in_sync_at = applied_seq(e, id) > 0 ? began : 0;
+		record_collection(e, id, ret->before);
+		if (*in_sync_at != 0 && *in_sync_at < ret->before)
+			*in_sync_at = applied_seq(e, id) > 0 ? ret->before : 0;
 	}
 	return true;
 }
@@ -289,6 +311,7 @@ static bool is_worth_collecting(struct eraser *e)
 static bool collect_pending(struct eraser *e)
 {
 	uint64_t covered_requests = 0;
+	struct collection_scope scope = { 0 };
 	struct erasure_state *s = &e->state;
 	int64_t history_seconds = erasure_history_seconds(&e->settings);
 	int64_t history_from = clock_real_seconds() - history_seconds - HISTORY_ERASURE_LAG_SECONDS;
@@ -301,20 +324,20 @@ static bool collect_pending(struct eraser *e)
 	    !sleep_ms(e, 1000 - clock_real_us() / 1000 % 1000))
 		return false;
 	for (unsigned i = 0; i < COLLECTIONS_MAX && (i == 0 || is_worth_collecting(e)); i++) {
-		uint64_t requests = 0;
-
 		s->running = deletion_earlier(s->running, s->pending);
 		s->pending = 0;
-		if (!collect_rows(e, &requests))
+		if (!collect_rows(e, &scope))
 			return false;
 		if (i == 0)
-			covered_requests = requests;
+			covered_requests = scope.requests;
 	}
 	pthread_mutex_lock(&e->lock);
 	e->requests.collected = covered_requests;
 	pthread_mutex_unlock(&e->lock);
 	if (s->running == 0)
 		return true;
+	if (scope.is_late)
+		s->pending = deletion_earlier(s->pending, scope.before);
 	s->is_collected = true;
 	s->history_from =
 		history_seconds > 0 && s->newest_message > history_from ? history_from : 0;
@@ -504,8 +527,9 @@ static const struct erasure_request *find_or_add_request(struct eraser *e, uint6
 		if (e->requests.ring[i].id == id)
 			return &e->requests.ring[i];
 	struct erasure_request *r = &e->requests.ring[e->requests.count++ % ERASER_REQUESTS_MAX];
+	int64_t now = clock_real_seconds(), made = erasure_id_time(id);
 
-	*r = (struct erasure_request){ id, e->requests.count, clock_real_seconds() };
+	*r = (struct erasure_request){ id, e->requests.count, is_late_for(made, now) ? made : now };
 	return r;
 }
 

@@ -23,6 +23,9 @@
  *   ER5  A leader's search index may still contain an account that its rows no longer do, so an
  *        imported index always reopens a recent request. While an operator waits for an erasure, a
  *        learner therefore builds its own.
+ *   ER6  A collection that starts late for a request, as after a restart or on a new node, covers
+ *        only the deletions up to that request. It would otherwise wait again for uploads and
+ *        results that began since. The time of the request then stays pending, for later deletions.
  *
  * Thread: any, unless stated otherwise. The eraser has a thread of its own. */
 #ifndef STORAGE_ERASE_ERASER_H
@@ -69,7 +72,7 @@ uint64_t eraser_awaits_leader(struct eraser *e, partition_id p);
 void eraser_leader_is_done(struct eraser *e, partition_id p, uint64_t round, log_seq seq);
 /* The leader did not answer. The round may then stop waiting for partitions that are elsewhere. */
 void eraser_leader_is_silent(struct eraser *e, partition_id p);
-/* Returns for how long the current collection has been running. */
+/* Returns the age of the newest deletions that the current collection must cover. */
 uint32_t eraser_collection_seconds(const struct eraser *e);
 
 /* ---- for the partitions; these accept NULL ---- */
@@ -90,7 +93,7 @@ struct erasure_answer {
 	bool is_done;
 	const char *activity; /* a constant text for people */
 };
-/* Requests the erasure of everything that was deleted before the first call with this id, and
+/* Requests the erasure of everything that was deleted before this id was made (erasure_id.h), and
  * returns its progress. A restart does not forget the request. */
 struct erasure_answer eraser_request(struct eraser *e, uint64_t id);
 

@@ -224,6 +224,40 @@ def test_an_interrupted_upload_delays_an_erasure_for_minutes_and_a_restart_not_a
     assert "erasure pass started" not in "".join(node.logs)
 
 
+@pytest.mark.ci
+@pytest.mark.parametrize("is_new", [False, True], ids=["restarted", "new"])
+def test_an_erasure_does_not_wait_for_uploads_that_began_after_the_request(node, is_new):
+    def upload(name):
+        markers, c = {name: marker()}, log_in(node, name)
+        c.send_raw(b"a APPEND INBOX {9000000+}\r\n" + message(markers[name], 3000000))
+        wait_until(lambda: find(node.data, markers), step=0.2)
+        return markers, c
+
+    def progress():
+        return node.admin.checked("GET", page)["nodes"][0]
+    node.admin.add("eve", "pw")
+    joe, _ = upload("joe")
+    restart(node)
+    node.admin.delete("joe")
+    page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
+    wait_until(lambda: "leaders" in progress()["activity"], step=0.2)
+    node.clock.set_ahead(240 / DAY)
+    ann, _ = upload("ann")
+    node.admin.delete("ann")
+    assert node.stop() == 0
+    if is_new:  # like a node that has not heard of the request
+        os.remove(os.path.join(node.data, "erasure"))
+    node.clock.set_ahead(420 / DAY)
+    node.start()
+    wait_until(lambda: progress()["done"], 60, step=0.2)
+    assert find(node.data, joe) == {}
+
+    assert not is_erased(node.admin)  # The later deletion keeps its deadline.
+    node.clock.set_ahead(20)
+    wait_until(lambda: is_erased(node.admin), 60, step=0.2)
+    assert find(node.data, ann) == {}
+
+
 @pytest.mark.slow
 def test_a_pass_waits_for_the_copy_that_a_backup_reads(node):
     markers = fill_account(log_in(node, "joe"))

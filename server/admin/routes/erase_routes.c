@@ -4,14 +4,13 @@
 #include "server/admin/reports/node_poll.h"
 #include "server/directory/directory_ask.h"
 #include "server/standby/standby_status.h"
+#include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/domain_rows.h"
+#include "storage/erase/erasure_id.h"
 
 #include <glib.h>
 #include <string.h>
-
-/* Ids have 53 bits, so that every JSON library reads them exactly. */
-#define ERASURE_ID_MAX ((UINT64_C(1) << 53) - 1)
 
 struct erasing_node {
 	uint32_t id;
@@ -228,7 +227,7 @@ static bool take_earlier(const struct request *r, bool *ret)
 
 void erase_post(struct account_routes *a, struct request *r)
 {
-	client_id random = client_id_draw();
+	uint64_t id = erasure_id_make(clock_real_seconds(), g_random_int());
 	bool earlier;
 
 	if (!take_earlier(r, &earlier)) {
@@ -236,8 +235,7 @@ void erase_post(struct account_routes *a, struct request *r)
 		return;
 	}
 	struct pending *p = pending_about(a, r, r->name);
-	struct erasure_poll *q =
-		p == NULL ? NULL : poll_new(p, be64_get(random.b) % ERASURE_ID_MAX + 1);
+	struct erasure_poll *q = p == NULL ? NULL : poll_new(p, id);
 
 	if (q == NULL)
 		return;
