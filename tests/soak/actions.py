@@ -23,7 +23,9 @@ RIGHTS = "lrswite"
 PAUSE_SECONDS = 7  # before an action, on average; its first time comes sooner
 STEP_LIMIT = 300  # seconds, with all repetitions
 AFTERMATH_SECONDS = 15  # in which a step may still fail after a fault
-ERASURE_LIMIT = 600  # seconds; keywords and the standby each cause a delay of minutes
+# Seconds. The waits of docs/erasure.md add up: seven minutes for an upload that a fault interrupts
+# soon after the request, and two for each pass, which a restart or a new node repeats.
+ERASURE_LIMIT = 900
 ERASED_SIZES = (100, 200_000)  # Each marker costs a scan of all files.
 BACKUPS_MAX = 6  # then the directory is replaced, because backups expire only after days
 
