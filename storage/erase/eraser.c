@@ -17,8 +17,8 @@ enum {
 	TICK_MILLISECONDS = 1000,
 	COLLECTIONS_MAX = 3,
 	SHORT_COLLECTION_SECONDS = 60,
-	LATE_MIN_SECONDS = 60,   /* ER6; clocks may differ by this much */
-	LATE_MAX_SECONDS = 3600, /* an older time may come from a random id or a wrong clock */
+	LATE_MIN_SECONDS = 60,        /* ER6; clocks may differ by this much */
+	LATE_MAX_SECONDS = 3600,      /* an older time may come from a random id or a wrong clock */
 	FIRST_WAIT_MILLISECONDS = 50, /* grows while a round cannot advance, up to: */
 	LONGEST_WAIT_MILLISECONDS = 10 * 1000,
 	REPORT_WAIT_MILLISECONDS = 10 * 60 * 1000,
