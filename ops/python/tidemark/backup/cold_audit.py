@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from tidemark.admin import Json
 from tidemark.backup.audit import FOLDERS_SHOWN
 from tidemark.backup.cold_stores import ColdStores
-from tidemark.backup.unpack import die_with_parent
+from tidemark.backup.private_server import die_with_parent
 from tidemark.backup.words import counted
 from tidemark.messages import say
 from tidemark.terminal import clean

@@ -21,9 +21,9 @@ from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
 from tidemark.backup.positions import may_have_been_cut_off
+from tidemark.backup.private_server import configured, die_with_parent, offline
 from tidemark.backup.unfinished import clear, whole_or_nothing
-from tidemark.backup.unpack import (UNCHANGED, Wanted, configured, die_with_parent, offline, unpack,
-                                    unpacked)
+from tidemark.backup.unpack import UNCHANGED, Wanted, unpack, unpacked
 from tidemark.backup.vault import Damaged, Run, Share, Vaults
 from tidemark.backup.words import size_text, time_text
 from tidemark.messages import Trouble, command_of, say

@@ -9,10 +9,9 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 
-from tidemark.backup import cold_stores
+from tidemark.backup.private_server import cold_section, offline, serving
 from tidemark.backup.session import Server
-from tidemark.backup.unpack import (ROOM_BYTES, UNCHANGED, claimed, offline, remove_unclaimed,
-                                    serving)
+from tidemark.backup.unpack import ROOM_BYTES, UNCHANGED, claimed, remove_unclaimed
 from tidemark.backup.words import size_text
 from tidemark.machine import data_says
 from tidemark.messages import Trouble
@@ -98,8 +97,7 @@ def opened(program: str, data: str, work: str, live: Admin, *options: str) -> It
     remove_unclaimed(work, TEMPORARY)
     with locked(data), claimed(tempfile.mkdtemp(prefix=TEMPORARY, dir=work)) as copy:
         copy_data(data, copy)
-        cold = cold_stores.stores_of_directory(copy)
-        cold.stores.update(cold_stores.stores_of_server(live, data_says(copy, "cluster")).stores)
+        cold = cold_section(copy, data_says(copy, "cluster"), live)
         offline(program, copy, "--restored", "--whole")
-        with serving(program, copy, cold.read_only_section(), *options) as server:
+        with serving(program, copy, cold, *options) as server:
             yield server

@@ -17,8 +17,8 @@ from tidemark.backup.commands import guarded, tell
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, await_identity, find_identity
 from tidemark.backup.present import Moment, Present
+from tidemark.backup.private_server import DamagedPartitions
 from tidemark.backup.session import Server, Session
-from tidemark.backup.unpack import DamagedPartitions
 from tidemark.backup.vault import Vaults
 from tidemark.backup.words import counted, number_text
 from tidemark.cli.parser import Given

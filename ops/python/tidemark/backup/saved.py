@@ -15,7 +15,8 @@ from tidemark.backup.back import SENDING
 from tidemark.backup.choose import near
 from tidemark.backup.identity import Identity
 from tidemark.backup.positions import partitions_behind
-from tidemark.backup.unpack import Wanted, as_if_alone, configured, die_with_parent, unpacked
+from tidemark.backup.private_server import configured, die_with_parent
+from tidemark.backup.unpack import Wanted, as_if_alone, unpacked
 from tidemark.backup.vault import Share
 from tidemark.backup.words import size_text, time_text
 from tidemark.messages import Trouble

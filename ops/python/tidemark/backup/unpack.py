@@ -1,30 +1,20 @@
-"""unpack.py: a data directory out of a run, and a private server on it, to read from.
+"""unpack.py: makes a data directory from a run.
 
-The private server listens on loopback and on a socket of its own, takes no mail and keeps no search
-index. Large files are links into the backup, if that is possible: they are never changed there.
-The private server reads old message bodies from the object stores, and never writes to those.
+Large files are links into the backup, if that is possible: they are never changed there.
 """
 from __future__ import annotations
 
-import argparse
-import ctypes
 import fcntl
-import json
 import os
 import shutil
-import signal
-import socket
-import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
-from typing import Any
 
-from tidemark.admin import AdminError
 from tidemark.backup import cold_stores
+from tidemark.backup.private_server import cold_section, offline, serving
 from tidemark.backup.session import Server
 from tidemark.backup.vault import Content, Progress, Run, Share
 from tidemark.backup.words import size_text, time_text
@@ -38,9 +28,6 @@ CHANGES = "changes"
 TEMPORARY = "restore-"
 ELSEWHERE = "/var/tmp"
 ROOM_BYTES = 256 << 20  # that a server may write
-START_SECONDS = 600
-STOP_SECONDS = 60
-PR_SET_PDEATHSIG = 1
 UNTIL_MAX = 2**32 - 1
 
 
@@ -149,31 +136,7 @@ def replay(wanted: Wanted, to: str, program: str, reached: int) -> int:
     return max(reached, wanted.run.time)
 
 
-def die_with_parent() -> None:
-    """Else who was killed and begins again has somebody beside him who writes to the same files."""
-    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
-
-
-@contextmanager
-def configured(data: str) -> Iterator[str]:
-    """A configuration that names a data directory, and nothing else."""
-    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as config:
-        json.dump({"data": data}, config)
-        config.flush()
-        yield config.name
-
-
-def offline(program: str, data: str, *what: str) -> None:
-    """Let the server's program do something to a data directory, and end."""
-    with configured(data) as config:
-        done = subprocess.run([program, "--config", config, *what], text=True,
-                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                              preexec_fn=die_with_parent)
-    if done.returncode != 0:
-        raise Trouble(done.stderr.strip())
-
-
-# ---- a private server ----
+# ---- temporary directories ----
 
 def temporary_in(share: Share, elsewhere: str) -> str:
     """Beside the backup, where links work, if there is room."""
@@ -206,92 +169,11 @@ def remove_unclaimed(parent: str, prefix: str = TEMPORARY) -> None:
                 shutil.rmtree(os.path.join(parent, name), ignore_errors=True)
 
 
-def free_port() -> int:
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return int(s.getsockname()[1])
-
-
 def as_if_alone(data: str, run: Run) -> None:
     """What was a node of a cluster runs without the others."""
     with open(os.path.join(data, "node"), "w", encoding="ascii") as f:
         f.write("format 1\ncluster %s\nnode %d\npartitions %d\n"
                 % (run.cluster, run.node, run.partitions))
-
-
-def cold_section(data: str, run: Run, live: Admin) -> dict[str, Any]:
-    """The running server's settings take precedence, because a store may have moved since."""
-    cold = cold_stores.stores_of_directory(data)
-    cold_stores.warn_if_expired(cold, run)
-    cold.stores.update(cold_stores.stores_of_server(live, run.cluster).stores)
-    return cold.read_only_section()
-
-
-def configure(folder: str, data: str, port: int, cold: dict[str, Any]) -> tuple[str, str]:
-    """The configuration, and the admin socket that it names."""
-    path, admin = (os.path.join(folder, name) for name in ("tidemarkd.yaml", "admin"))
-    with open(path, "w", encoding="utf-8") as f:
-        json.dump({"data": data, "imap": {"listen": "127.0.0.1:%d" % port}, "loops": 2,
-                   "imaps": {"listen": []}, "lmtp": {"listen": []}, "search": {"index": False},
-                   "standby": {"listen": []},
-                   "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"},
-                   "erasure": {"deadline": "0"}, **({"cold": cold} if cold else {})}, f,
-                  ensure_ascii=False)
-    return path, admin
-
-
-class DamagedPartitions(Trouble):
-    """The private server runs, but refuses to serve some partitions."""
-
-
-def wait_ready(here: Server, process: subprocess.Popen[bytes], log: str) -> None:
-    end = time.monotonic() + START_SECONDS
-    status: dict[str, Any] = {}
-    while process.poll() is None and time.monotonic() < end and not status.get("stopped"):
-        with suppress(Trouble):
-            status = here.admin.get("/status")
-        if status.get("ready"):
-            return
-        time.sleep(0.02)
-    with open(log, encoding="utf-8", errors="replace") as f:
-        lines = f.read().strip().splitlines() or ["its log is empty"]
-    if status.get("stopped"):
-        raise DamagedPartitions("some partitions are damaged: " + next(
-            (line for line in lines if "level=error" in line), lines[-1]))
-    raise Trouble("the temporary server that reads the data did not start: %s" % lines[-1])
-
-
-def admit_logins(here: Server) -> None:
-    """The data may be that of a site that a switch has retired. A site without a standby refuses
-    the request, and any other failure shows at the first login."""
-    with suppress(AdminError):
-        here.admin.post("/standby/resume", {"force": True})
-
-
-@contextmanager
-def serving(program: str, data: str, cold: dict[str, Any], *options: str) -> Iterator[Server]:
-    """A server on a data directory, for this process alone."""
-    with tempfile.TemporaryDirectory(prefix="tidemark-") as folder:  # a socket's path is short
-        port = free_port()
-        config, admin = configure(folder, data, port, cold)
-        here = Server(argparse.Namespace(admin=admin, token=None, insecure=True,
-                                         server="127.0.0.1:%d" % port))
-        log = os.path.join(folder, "log")
-        with open(log, "wb") as f:
-            process = subprocess.Popen([program, "--config", config, "--repair-names", *options],
-                                       stdin=subprocess.DEVNULL, stdout=f, stderr=f,
-                                       start_new_session=True, preexec_fn=die_with_parent)
-        try:
-            wait_ready(here, process, log)
-            admit_logins(here)
-            yield here
-        finally:
-            process.terminate()
-            try:
-                process.wait(STOP_SECONDS)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
 
 
 @contextmanager
@@ -313,5 +195,6 @@ def past(program: str, wanted: Wanted, live: Admin) -> Iterator[tuple[Server, in
     with unpacked(program, wanted, progress.add) as (folder, reached):
         progress.end()
         as_if_alone(folder, wanted.run)
-        with serving(program, folder, cold_section(folder, wanted.run, live)) as here:
+        cold_stores.warn_if_expired(cold_stores.stores_of_directory(folder), wanted.run)
+        with serving(program, folder, cold_section(folder, wanted.run.cluster, live)) as here:
             yield here, reached
