@@ -50,6 +50,7 @@ struct standby_server {
 	struct standby_copy copy;
 	struct puller puller;
 	uint64_t next_warning_ms;
+	uint64_t failed_rounds; /* in a row */
 
 	/* What the thread has published. */
 	pthread_mutex_t lock;
@@ -112,7 +113,10 @@ static void pull_once(struct standby_server *s)
 		(void)g_strlcpy(p->problem, "cannot store the main site's secret",
 				sizeof(p->problem));
 	publish(s);
-	if (p->problem[0] != '\0' && !s->is_stopping && clock_boot_ms() >= s->next_warning_ms) {
+	/* After a failed request, the next round asks another node. One node may simply stop. */
+	s->failed_rounds = p->problem[0] == '\0' ? 0 : s->failed_rounds + 1;
+	if (s->failed_rounds >= s->link.count && !s->is_stopping &&
+	    clock_boot_ms() >= s->next_warning_ms) {
 		log_warn("cannot follow the main site", LOG_STR("why", p->problem));
 		s->next_warning_ms = clock_boot_ms() + WARNING_MILLISECONDS;
 	}

@@ -1,4 +1,5 @@
 """A standalone server and its standby. tests/cluster/test_standby_site.py has a cluster's."""
+import contextlib
 import filecmp
 import json
 import os
@@ -672,3 +673,16 @@ def test_a_backup_of_the_old_site_rescues_its_last_messages(main, standby, tmp_p
                                "--admin", "127.0.0.1:%d" % standby.admin.port,
                                "--server", "127.0.0.1:%d" % standby.ports["imap"])
     assert code == 0 and bodies(standby.connect("ann")) == stored, text
+
+
+def test_a_standby_warns_only_if_no_address_works(make_site, main):
+    warning = "cannot follow the main site"
+    with contextlib.closing(Link(main.link.find_port)) as other:
+        standby = make_site().join(main.admin, [main.link, other]).start()
+        standby.wait_synced()
+        main.link.allowance = 0
+        standby.wait_synced()
+        standby.wait_synced()
+        assert warning not in standby.log_tail()
+        other.allowance = 0
+        standby.wait_log(warning)
