@@ -1,5 +1,7 @@
 """A cluster gets a new version node by node: from each release to this one, and from this one to
 the next, which is this one as well, told to speak the protocol's next version."""
+import os
+import re
 from types import SimpleNamespace
 
 import pytest
@@ -10,10 +12,11 @@ from lib import replicas
 from lib.clusters import OpsError
 from lib.imapc import Lit, box_of
 from lib.mails import simple_mail
-from lib.server import binary
+from lib.server import ROOT, binary
 from loads import STALL_LIMIT, Tally, subjects
 
-NOW = 10  # the protocol that this version speaks
+with open(os.path.join(ROOT, "storage/base/features.h")) as f:
+    NOW = int(re.search(r"PROTOCOL_NEWEST = (\d+)", f.read())[1])
 
 
 def protocols(cluster):
