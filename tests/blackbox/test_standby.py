@@ -215,6 +215,7 @@ def test_a_site_that_has_removed_its_standby_still_prevents_a_promotion(main, st
 
 @pytest.mark.parametrize("kind, size", [
     ("bulk/*.bulk", LARGE), pytest.param("state/*.blob", SMALL, marks=pytest.mark.slow)])
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_a_switch_repairs_the_copy_and_names_what_both_sites_have_lost(main, standby, kind, size):
     stored, lost = store(main, "ann", size), store(main, "bob", size)
     if size == SMALL:
@@ -241,6 +242,7 @@ def test_a_switch_names_a_body_that_was_lost_before_the_standby_joined(main, mak
     assert [m["account"] for m in take_over(standby, "switch")["unreadable"]] == ["bob"]
 
 
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_a_switch_verifies_the_newest_bodies_after_the_main_site_has_stopped(main, standby):
     def damage_once_stopped():
         if not damaged and main.status()["main_site"] == "stopped":
@@ -253,6 +255,7 @@ def test_a_switch_verifies_the_newest_bodies_after_the_main_site_has_stopped(mai
 
 
 @pytest.mark.ci
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_a_switch_that_cannot_repair_the_copy_leaves_the_main_site_active(main, standby):
     stored = store(main, "ann", LARGE)
     standby.wait_synced()
@@ -308,6 +311,7 @@ def test_a_retired_site_ends_the_sessions_of_every_protocol(make_site):
     store(main, "ann", SMALL)
 
 
+@pytest.mark.local_bodies("needs the bodies in the snapshots")
 def test_an_incomplete_copy_is_not_promoted(main, make_site):
     stored = store(main, "ann", *[200000] * 6)
     restart(main)  # truncates the log
@@ -367,6 +371,7 @@ def test_the_copy_advances_although_no_connection_carries_the_backlog(main, stan
     assert standby.status()["synced_ms"] > now_ms
 
 
+@pytest.mark.local_bodies("needs the bodies in the snapshots")
 def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby, make_site):
     main.admin.add("gone", PASSWORD)
     with main.connect("gone") as c:
@@ -508,6 +513,7 @@ def test_sites_of_release_0_14_are_upgraded_and_a_rollback_to_it_is_detected(mak
     assert bodies(standby.connect("ann")) == stored
 
 
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_the_main_site_repairs_bodies_when_its_standby_returns(main, standby):
     stored = store(main, "ann", LARGE, SMALL)
     standby.wait_synced()
@@ -598,6 +604,7 @@ def test_the_printed_time_holds_by_both_clocks(make_site, tmp_path, ahead):
 
 @pytest.mark.ci
 @pytest.mark.parametrize("kind", ["bulk/*.bulk", "state/*.sst"])
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_the_scrubber_repairs_from_the_main_site(main, standby, kind):
     stored = store(main, "ann", LARGE, *[1000] * 50)
     standby.wait_synced()
