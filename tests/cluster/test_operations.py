@@ -14,6 +14,7 @@ from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.returning_client import ReturningClient
 from loads import Tally, subjects
+from tidemark import cluster_wait
 
 HAND_OVER_LIMIT = 15.0  # seconds; on a busy machine. The target of an idle one is 0.1
 
@@ -199,3 +200,12 @@ def test_the_owner_is_lost_and_removed_at_once(make_cluster):
     t.end()
     for n in cluster.ids():
         assert subjects(cluster.connect(n, a, select="INBOX")) == t.done
+
+
+def test_a_leader_that_is_just_taking_over_does_not_prevent_a_restart(says):
+    def look():
+        partition = {"id": 0, "leader": 1, "followers": [2], "role": "leader",
+                     "state": states.pop()}
+        return {"nodes": [{"id": 1, "admin": says({"node": 1, "partitions": [partition]})}]}
+    states = ["leading", "claiming"]
+    assert cluster_wait.why_not(look, 0, "spare:2") == "" and not states

@@ -14,6 +14,7 @@ from tidemark.terminal import size_text
 
 POLL_SECONDS = 0.2
 STUCK_SECONDS = 60  # that a stopped copy may hinder; alone, another node leads after half of it
+HAND_OVER_SECONDS = 5  # A partition has no leader for a moment whenever the cluster balances them.
 REASONS_MAX = 3
 BYTES_SECONDS = 2.0  # between two looks at what was copied
 COPYING = ("copies", "moves", "not moved yet")  # reasons that pass by themselves
@@ -76,8 +77,7 @@ class Shown:
 def why_not(look: Look, seconds: float, question: str, shown: Optional[Shown] = None) -> str:
     """Empty as soon as it is so; after `seconds`, or when nothing more will come, what is
     missing."""
-    free_at = time.monotonic()
-    end = free_at + seconds
+    began = free_at = time.monotonic()
     while True:
         cluster = Cluster(awake(look()))
         reasons = list(cluster.question(question))
@@ -87,6 +87,8 @@ def why_not(look: Look, seconds: float, question: str, shown: Optional[Shown] = 
         hindered = lines([*cluster.hindered(reasons), *cluster.given_up(question)])
         if not hindered:
             free_at = now
+        lacks_only_leaders = all(kind == "serves" for kind, _, _ in reasons)
+        end = began + max(seconds, HAND_OVER_SECONDS if lacks_only_leaders else 0)
         if now > end or now > free_at + STUCK_SECONDS:
             return "; ".join((hindered + lines(reasons))[:REASONS_MAX])
         if shown:
