@@ -2,6 +2,7 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
 
 #include <assert.h>
@@ -53,6 +54,9 @@ const char *standby_probe(const struct standby_link *l)
 			(void)pthread_join(probes[i].thread, NULL);
 		if (probes[i].link.was_refused)
 			responding = l->addresses[i];
+		else
+			log_info("no node of the main site responds",
+				 LOG_STR("at", probes[i].link.error));
 		standby_link_close(&probes[i].link);
 	}
 	buf_free(&token);

@@ -160,6 +160,20 @@ static int force_promotion(struct standby_run *r)
 	return become_main_site(r, false);
 }
 
+/* Returns an address of the main site that responds, or NULL. The addresses of the join count
+ * even if standby.sources replaces them, because that option may be mistyped. */
+static const char *probe_main_site(struct standby_run *r)
+{
+	const char *address = standby_probe(&r->link);
+
+	if (address != NULL || r->config->standby.sources.count == 0)
+		return address;
+	g_autofree char *token = standby_token_load(r->config->data);
+
+	standby_link_close(&r->link);
+	return standby_link_open(&r->link, token, NULL, 0) ? standby_probe(&r->link) : NULL;
+}
+
 static int promote(struct standby_run *r)
 {
 	if (r->copy.state->point == NULL)
@@ -167,14 +181,14 @@ static int promote(struct standby_run *r)
 	if (standby_open_link(r->config, &r->link, r->why) != OK)
 		return refuse(r, ". The main site cannot be checked, so fence it first, and then "
 				 "run `tidemark standby promote --force`");
-	const char *address = standby_probe(&r->link);
+	const char *address = probe_main_site(r);
 
 	if (address == NULL)
 		return become_main_site(r, false);
 	buf_printf(r->why,
-		   "the main site is running: %s responds. If it works, use `tidemark standby "
-		   "switch`, which loses nothing. Otherwise fence it first, and then run `tidemark "
-		   "standby promote --force`",
+		   "the main site is running: %s responds. If this standby is following it, use "
+		   "`tidemark standby switch`, which loses nothing. Otherwise fence it first, and "
+		   "then run `tidemark standby promote --force`",
 		   address);
 	return ERR_DENIED;
 }

@@ -200,6 +200,16 @@ def test_an_interrupted_switch_stays_stopped_until_it_is_canceled(main, standby)
     assert bodies(standby.connect("ann")) == stored
 
 
+def test_mistyped_sources_do_not_hide_a_running_site_from_a_promotion(main, standby):
+    standby.stop()
+    closed = "127.0.0.1:%d" % free_ports(1)[0]
+    refused = standby.act("promote", TIDEMARKD_STANDBY_SOURCES=closed)
+    assert refused.returncode == 1 and main.link.address + " responds" in refused.stderr
+    main.stop()
+    done = standby.act("promote", TIDEMARKD_STANDBY_SOURCES=closed)
+    assert done.returncode == 0 and closed in done.stderr and main.link.address in done.stderr
+
+
 def test_a_site_that_has_removed_its_standby_still_prevents_a_promotion(main, standby):
     standby.stop()
     wait_until(lambda: files(main.data, "standby-served"))
