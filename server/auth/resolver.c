@@ -56,6 +56,9 @@ static const struct refusal
 	restoring = { RESOLVER_REFUSED, "450 4.2.1",
 		      "the account is being restored, try again later",
 		      "the account is being restored" },
+	restoring_domain = { RESOLVER_REFUSED, "450 4.2.1",
+			     "the domain is being restored, try again later",
+			     "the domain is being restored" },
 	rejected = { RESOLVER_REFUSED, "550 5.2.1", "the domain is suspended",
 		     "the domain is suspended" },
 	loop = { RESOLVER_REFUSED, "550 5.4.6", "alias loop", "the aliases form a loop" },
@@ -254,7 +257,8 @@ static void next_hop(struct resolver *r);
 /* Keeps the most specific reason. A deferral always wins, so that no copy is lost. */
 static void note_refusal(struct resolver *r, const struct refusal *why)
 {
-	if (r->refusal == NULL || r->refusal->status == RESOLVER_UNKNOWN || why == &deferred)
+	if (r->refusal == NULL || r->refusal->status == RESOLVER_UNKNOWN || why == &deferred ||
+	    why == &restoring_domain)
 		r->refusal = why;
 }
 
@@ -463,7 +467,9 @@ static void fall_back_on_domain(struct resolver *r)
 	const Tm__DomainRow *catching =
 		r->domain != NULL && r->domain->n_catch_all > 0 ? r->domain : r->hop.mirrored;
 
-	if (r->domain != NULL && r->domain->alias_of[0] != '\0')
+	if (r->domain != NULL && r->domain->restoring && r->query.purpose == RESOLVE_RECIPIENT)
+		dead_end(r, &restoring_domain); /* The name may not have returned yet. */
+	else if (r->domain != NULL && r->domain->alias_of[0] != '\0')
 		expand_domain_alias(r);
 	else if (catching != NULL && !is_for_sender(r))
 		expand_catch_all(r, catching);

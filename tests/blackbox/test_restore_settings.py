@@ -332,13 +332,26 @@ def test_of_two_saved_accounts_with_one_name_only_the_newer_returns():
     assert [account.key for account in saved.selected] == [ANN]
 
 
-def begin_restore(shop, name):
-    """Ends the run as soon as it has created the account."""
+def begin_restore(shop, *names, domains=()):
+    """Ends the run as soon as it has created the first account or domain."""
     def stop():
         raise TimeoutError
 
     with pytest.raises(TimeoutError):
-        interrupt_restores(shop, Selection({name}, set()), stop)
+        interrupt_restores(shop, Selection(set(names), set(domains)), stop)
+
+
+def test_no_mail_bounces_while_its_domain_is_being_restored(shop):
+    def statuses():
+        return [recipient_status(shop, address) for address in (ANN, INFO, "nobody@" + SHOP)]
+    shop.server.admin.add(ANN, "secret")
+    shop.ask("POST", "/aliases", {"name": INFO, "targets": [ANN]})
+    shop.ops("backup")
+    delete_domain(shop)
+    begin_restore(shop, domains=[SHOP])
+    wait_until(lambda: statuses() == [450, 450, 450], 10, step=0.2)
+    shop.ops("restore", "--domain", SHOP, "--into")
+    wait_until(lambda: statuses() == [250, 250, 550], 10, step=0.2)
 
 
 @pytest.mark.ci
