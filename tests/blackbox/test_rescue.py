@@ -70,7 +70,7 @@ def test_lost_mail_returns_once_and_only_to_its_account(node, tmp_path):
 
     text, result = rescue(node, old, "--work", tmp_path / "work", code=1)
     assert (result["added"], result["problems"]) == (1, ["ann"])
-    assert "Work is no longer shared with ann" in text
+    assert "Work is no longer shared with ann" in text and "another account has its name" in text
     c, ann = log_in(node, "joseph"), log_in(node, "ann")
     assert mails(c, "Work") == lost and mails(c)[1] == 0 and mails(ann)[1] == 0
     assert not os.listdir(tmp_path / "work")

@@ -97,11 +97,13 @@ class Rescue:
                 with closing(self.here.account(current)) as now:
                     self.add_missing(there, then, now, result)
             elif count := sum(box.state.messages for box in then.mailboxes().values()):
+                why = ("another account has its name now. If that belongs to the same user,"
+                       if find_identity(self.here.admin, name) else
+                       "the server does not have this account. Unless it was deleted on purpose, "
+                       "give its user an account with that name, and")
                 result.problems.append(
-                    "%s not rescued, because the server does not have this account. Unless it was "
-                    "deleted on purpose, give its user an account with that name, and repeat the "
-                    "command with --by-name and --account"
-                    % counted(count, "message was", "messages were"))
+                    "%s not rescued, because %s repeat the command with --by-name and --account"
+                    % (counted(count, "message was", "messages were"), why))
 
     def rescue_accounts(self, data: str, *server_options: str) -> None:
         with old_data.opened(self.options.program, data, self.options.work, self.here.admin,
@@ -131,6 +133,7 @@ class Rescue:
 
     def run(self, directories: list[str]) -> int:
         unread = [data for data in directories if not self.rescue_directory(data)]
+        compared = len(self.results)
         for key in sorted(self.wanted.keys() - self.results.keys()):
             self.results[key] = Result(self.wanted[key])
             self.results[key].problems.append("no directory that was read has this account")
@@ -140,7 +143,7 @@ class Rescue:
         is_complete = self.pack_losses.is_complete and not unread and not any(
             r.problems for r in results)
         say("compared %s and added %s; %s" % (
-            counted(len(results), "account", "accounts"),
+            counted(compared, "account", "accounts"),
             counted(sum(r.added for r in results), "message", "messages"),
             "the server has all their mail" if is_complete else "the rescue is incomplete"))
         tell(results, {"healed": self.healed, "unread": unread})
