@@ -5,7 +5,8 @@ import pytest
 from tidemark.bench.tool import ROOT
 
 
-def test_a_large_cluster_costs_what_its_batch_size_costs_on_seven_nodes() -> None:
+def test_a_large_cluster_costs_what_its_batch_size_costs_on_seven_nodes(monkeypatch):
+    monkeypatch.syspath_prepend(ROOT + "/tests/measure")  # as for a script that is run directly
     capacity = runpy.run_path(ROOT + "/tests/measure/capacity")
     measured = [(1, 1000, 20, 0.25), (3, 1000, 60, 0.1), (7, 1000, 80, 0.1), (3, 316, 72, 0.1),
                 (7, 316, 100, 0.1), (7, 61, 200, 0.1)]
