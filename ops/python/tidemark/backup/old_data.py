@@ -9,6 +9,7 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 
+from tidemark.backup.cold_stores import stores_of_directory
 from tidemark.backup.private_server import cold_section, offline, serving
 from tidemark.backup.session import Server
 from tidemark.backup.unpack import ROOM_BYTES, UNCHANGED, claimed, remove_unclaimed
@@ -97,7 +98,7 @@ def opened(program: str, data: str, work: str, live: Admin, *options: str) -> It
     remove_unclaimed(work, TEMPORARY)
     with locked(data), claimed(tempfile.mkdtemp(prefix=TEMPORARY, dir=work)) as copy:
         copy_data(data, copy)
-        cold = cold_section(copy, data_says(copy, "cluster"), live)
+        cold = cold_section(stores_of_directory(copy), data_says(copy, "cluster"), live)
         offline(program, copy, "--restored", "--whole")
         with serving(program, copy, cold, *options) as server:
             yield server

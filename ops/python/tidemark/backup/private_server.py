@@ -30,7 +30,7 @@ PR_SET_PDEATHSIG = 1
 
 
 def die_with_parent() -> None:
-    """Else who was killed and begins again has somebody beside him who writes to the same files."""
+    """Otherwise the child of a killed command would write to the same files as its repetition."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
 
 
@@ -59,9 +59,8 @@ def free_port() -> int:
         return int(s.getsockname()[1])
 
 
-def cold_section(data: str, cluster: str, live: Admin) -> dict[str, Any]:
+def cold_section(cold: cold_stores.ColdStores, cluster: str, live: Admin) -> dict[str, Any]:
     """The running server's settings take precedence, because a store may have moved since."""
-    cold = cold_stores.stores_of_directory(data)
     cold.stores.update(cold_stores.stores_of_server(live, cluster).stores)
     return cold.read_only_section()
 

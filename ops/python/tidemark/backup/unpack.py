@@ -195,6 +195,7 @@ def past(program: str, wanted: Wanted, live: Admin) -> Iterator[tuple[Server, in
     with unpacked(program, wanted, progress.add) as (folder, reached):
         progress.end()
         as_if_alone(folder, wanted.run)
-        cold_stores.warn_if_expired(cold_stores.stores_of_directory(folder), wanted.run)
-        with serving(program, folder, cold_section(folder, wanted.run.cluster, live)) as here:
+        cold = cold_stores.stores_of_directory(folder)
+        cold_stores.warn_if_expired(cold, wanted.run)
+        with serving(program, folder, cold_section(cold, wanted.run.cluster, live)) as here:
             yield here, reached
