@@ -204,14 +204,19 @@ def test_a_pass_is_rate_limited_and_continues_after_a_restart(node, end):
     assert bodies(log_in(node, "ann", create=False)) == [kept]
 
 
+def begin_upload(node, name):
+    """Returns the markers, and the connection that keeps the upload open."""
+    markers, c = {name: marker()}, log_in(node, name)
+    c.send_raw(b"a APPEND INBOX {9000000+}\r\n" + message(markers[name], 3000000))
+    wait_until(lambda: find(node.data, markers), step=0.2)
+    return markers, c
+
+
 def test_an_interrupted_upload_delays_an_erasure_for_minutes_and_a_restart_not_at_all(node):
     def progress():
         return node.admin.checked("GET", page)["nodes"][0]
     node.admin.add("ann", "pw")
-    markers = {"upload": marker()}
-    c = log_in(node, "joe")
-    c.send_raw(b"a APPEND INBOX {9000000+}\r\n" + message(markers["upload"], 3000000))
-    wait_until(lambda: find(node.data, markers), step=0.2)
+    markers, _ = begin_upload(node, "joe")
     restart(node)
     node.admin.delete("joe")
     page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
@@ -227,22 +232,16 @@ def test_an_interrupted_upload_delays_an_erasure_for_minutes_and_a_restart_not_a
 @pytest.mark.ci
 @pytest.mark.parametrize("is_new", [False, True], ids=["restarted", "new"])
 def test_an_erasure_does_not_wait_for_uploads_that_began_after_the_request(node, is_new):
-    def upload(name):
-        markers, c = {name: marker()}, log_in(node, name)
-        c.send_raw(b"a APPEND INBOX {9000000+}\r\n" + message(markers[name], 3000000))
-        wait_until(lambda: find(node.data, markers), step=0.2)
-        return markers, c
-
     def progress():
         return node.admin.checked("GET", page)["nodes"][0]
     node.admin.add("eve", "pw")
-    joe, _ = upload("joe")
+    joe, _ = begin_upload(node, "joe")
     restart(node)
     node.admin.delete("joe")
     page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
     wait_until(lambda: "leaders" in progress()["activity"], step=0.2)
     node.clock.set_ahead(240 / DAY)
-    ann, _ = upload("ann")
+    ann, _ = begin_upload(node, "ann")
     node.admin.delete("ann")
     assert node.stop() == 0
     if is_new:  # like a node that has not heard of the request

@@ -613,8 +613,9 @@ def test_the_printed_time_holds_by_both_clocks(make_site, tmp_path, ahead):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("kind", ["bulk/*.bulk", "state/*.sst"])
-@pytest.mark.local_bodies("damages the files that hold bodies")
+@pytest.mark.parametrize("kind", [
+    pytest.param("bulk/*.bulk", marks=pytest.mark.local_bodies("damages a file that holds bodies")),
+    "state/*.sst"])
 def test_the_scrubber_repairs_from_the_main_site(main, standby, kind):
     stored = store(main, "ann", LARGE, *[1000] * 50)
     standby.wait_synced()
