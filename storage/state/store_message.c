@@ -7,8 +7,9 @@
 #include "storage/state/store_private.h"
 
 #include <assert.h>
+#include <glib.h>
 
-enum { SLICE = 256, FOLLOW_MAX = 64, COPIES_OF_COPIES_MAX = 100000 };
+enum { SLICE = 256, COPIES_OF_COPIES_MAX = 100000 };
 /* So many messages, and not half of the UIDs between them missing, are walked over. */
 enum { NEAR_MESSAGES = 16 };
 enum { SHAPES = 1024 }; /* at a time */
@@ -26,53 +27,67 @@ static int message_stored(struct store *s, struct pgen p, mailbox_id m, msg_uid 
 	return rc;
 }
 
-/* A copy is what its source is, but for how it came. */
-static void take_own(struct message_info *to, const struct young_message *copy)
+struct message_name {
+	mailbox_id mailbox;
+	msg_uid uid;
+};
+
+/* `chain` has a pending copy, its source, that one's source, and so on. Returns the row of any of
+ * them. The flusher can delete a source while its copy is still young, but never before it stores
+ * the copy. So a search from the oldest source to the newest copy cannot miss them all. */
+static int stored_in_chain(struct store *s, struct pgen p, const GArray *chain,
+			   struct message_info *ret)
 {
-	if (copy->copy_of.v == 0)
-		return;
-	to->savedate = copy->savedate;
-	to->came = copy->came;
+	int rc = ERR_NOT_FOUND;
+
+	for (guint i = chain->len; rc == ERR_NOT_FOUND && i > 0; i--) {
+		const struct message_name *m = &g_array_index(chain, struct message_name, i - 1);
+
+		rc = message_stored(s, p, m->mailbox, m->uid, ret);
+	}
+	return rc;
 }
 
-/* One try: a pending copy is followed to its source. *again: the source went meanwhile, because the
- * copy was flushed, so it can be found now. */
-static int message_try(struct store *s, partition_id p, mailbox_id m, msg_uid uid,
-		       struct message_info *ret, bool *again)
+/* Finds the message from which the pending copy `m` descends. `y` is its young entry. */
+static int original_of(struct store *s, partition_id p, struct message_name m,
+		       struct young_message y, struct message_info *ret)
 {
-	struct young_message y, copy = { .copy_of = { 0 } };
+	GArray *chain = g_array_new(FALSE, FALSE, sizeof(m));
+	bool is_young = true;
+	int rc = OK;
 
-	for (unsigned hops = 0; s->young != NULL && young_message(s->young, p, m, uid, &y);
-	     hops++) {
-		if (hops == COPIES_OF_COPIES_MAX)
-			return ERR_CORRUPT; /* copies of each other */
-		if (y.copy_of.v == 0) {
-			*ret = y.info;
-			take_own(ret, &copy);
-			return OK;
-		}
-		if (copy.copy_of.v == 0)
-			copy = y;
-		m = y.source;
-		uid = y.copy_of;
+	g_array_append_val(chain, m);
+	while (is_young && y.copy_of.v != 0 && chain->len <= COPIES_OF_COPIES_MAX) {
+		m = (struct message_name){ y.source, y.copy_of };
+		g_array_append_val(chain, m);
+		is_young = young_message(s->young, p, m.mailbox, m.uid, &y);
 	}
-	int rc = message_stored(s, store_pgen(s, p), m, uid, ret);
-	if (rc == OK)
-		take_own(ret, &copy);
-	*again = rc == ERR_NOT_FOUND && copy.copy_of.v != 0;
+	if (!is_young)
+		rc = stored_in_chain(s, store_pgen(s, p), chain, ret);
+	else if (y.copy_of.v == 0)
+		*ret = y.info;
+	else
+		rc = ERR_CORRUPT; /* copies of each other */
+	g_array_free(chain, TRUE);
 	return rc;
 }
 
 int store_message(struct store *s, partition_id p, mailbox_id m, msg_uid uid,
 		  struct message_info *ret)
 {
-	bool again = true;
-	int rc = ERR_NOT_FOUND;
+	struct young_message y;
 
-	/* Each round needs another flush in between. */
-	for (unsigned i = 0; again && i < FOLLOW_MAX; i++) {
-		again = false;
-		rc = message_try(s, p, m, uid, ret, &again);
+	if (s->young == NULL || !young_message(s->young, p, m, uid, &y))
+		return message_stored(s, store_pgen(s, p), m, uid, ret);
+	if (y.copy_of.v == 0) {
+		*ret = y.info;
+		return OK;
+	}
+	int rc = original_of(s, p, (struct message_name){ m, uid }, y, ret);
+
+	if (rc == OK) { /* A copy differs from its source only in how it arrived. */
+		ret->savedate = y.savedate;
+		ret->came = y.came;
 	}
 	return rc;
 }

@@ -65,6 +65,44 @@ START_TEST(young_copies_of_one_mail)
 }
 END_TEST
 
+/* The flusher writes its rows first, and drops the entries later. Here, it has written `_i` of the
+ * three moves and dropped none, so the chain of copies leads to a row that is already deleted. */
+START_TEST(a_moved_message_is_found_during_a_flush)
+{
+	enum { MOVES = 3 };
+	uint64_t mailbox = INBOX;
+	struct message_info info;
+	struct node n;
+
+	two_mailboxes(&n);
+	maker_begin(&n.maker, 100);
+	put_message(&n.maker, INBOX, 1, 2, make_guid(1), "hello", 0);
+	node_apply(&n);
+	node_flush(&n);
+	struct young *of_flusher = n.young;
+
+	n.young = young_new();
+	store_close(&n.store);
+	ck_assert_int_eq(store_open(n.kv, n.young, PARTITIONS, &n.store), OK);
+	for (uint32_t uid = 1; uid <= MOVES; uid++) {
+		uint64_t target = mailbox == INBOX ? OTHER : INBOX;
+
+		maker_begin(&n.maker, 100);
+		put_copy(&n.maker, mailbox, uid, uid, target, uid + 1, 2 * uid + 1);
+		put_expunge(&n.maker, mailbox, uid, uid, 2 * uid + 2);
+		node_apply(&n);
+		if (uid == (uint32_t)_i)
+			node_flush(&n);
+		mailbox = target;
+	}
+	ck_assert_int_eq(message(&n, mailbox, MOVES + 1, &info), OK);
+	ck_assert(guid_eq(info.guid, make_guid(1)));
+	ck_assert_int_eq(info.savedate, 77);
+	node_free(&n);
+	young_free(&of_flusher);
+}
+END_TEST
+
 /* Two entries stay; one is set and removed again. */
 static void annotate(struct entry_maker *m)
 {
@@ -560,6 +598,7 @@ int main(void)
 	tcase_set_timeout(t, 120);
 	tcase_add_test(t, young_then_stored);
 	tcase_add_test(t, young_copies_of_one_mail);
+	tcase_add_loop_test(t, a_moved_message_is_found_during_a_flush, 0, 4);
 	tcase_add_test(t, account_with_all_of_it);
 	tcase_add_test(t, newest_flags_of_a_cut);
 	tcase_add_test(t, copy_and_expunge_in_one_cut);
