@@ -145,7 +145,8 @@ static int learn_some(struct email_view *v, struct email_box *b)
 		rc = reader_rows(&b->r, (const msg_uid *)(const void *)missing->data, missing->len,
 				 take_looked_up, &l);
 		mail_ids_lock(v->ids);
-		note_known(v, b); /* what was not there is gone for good */
+		if (rc == OK) /* Only then is a message without a row known to be expunged. */
+			note_known(v, b);
 		mail_ids_unlock(v->ids);
 	}
 	g_array_free(missing, TRUE);

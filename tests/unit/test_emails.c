@@ -2,6 +2,8 @@
  * together. */
 #include "tests/unit/email_fixture.h"
 
+#include "storage/base/crash_point.h"
+
 /* An Email with this text; returns its guid. */
 static const uint8_t *put_text(const char *text)
 {
@@ -186,6 +188,35 @@ START_TEST(what_was_deleted_lately_is_not_there)
 	teardown();
 }
 END_TEST
+
+#if TIDEMARK_HOOKS
+/* Each read of the disk fails in turn. That request may fail, but no answer omits the Email. */
+START_TEST(a_read_error_hides_no_email)
+{
+	Tm__ReadEmails q = TM__READ_EMAILS__INIT;
+	ProtobufCBinaryData id = { 16, NULL };
+	bool has_failed = true;
+
+	begin_account(false);
+	id.data = (uint8_t *)(uintptr_t)put_text("Subject: a\r\n\r\n");
+	q.n_guids = 1;
+	q.guids = &id;
+	for (uint64_t nth = 1; has_failed; nth++) {
+		stop();
+		start();
+		(void)select_inbox();
+		fault_fail_nth(nth, ERR_IO);
+		(void)ask(TM__READ__WHAT_EMAILS, &q);
+		has_failed = fault_fired();
+		fault_fail_nth(0, OK);
+		ck_assert(has_failed || nth > 1);
+		ck_assert_int_eq(ask(TM__READ__WHAT_EMAILS, &q), TM__OUTCOME__DONE);
+		ck_assert_uint_eq(got.emails->len, 1);
+	}
+	teardown();
+}
+END_TEST
+#endif
 
 static Tm__Outcome ask_for_term(Tm__EmailTerm *t)
 {
@@ -459,6 +490,9 @@ int main(void)
 	tcase_add_test(t, what_stands_in_a_mail_is_told_if_it_is_wanted);
 	tcase_add_test(t, bytes_come_in_pieces);
 	tcase_add_test(t, what_was_deleted_lately_is_not_there);
+#if TIDEMARK_HOOKS
+	tcase_add_test(t, a_read_error_hides_no_email);
+#endif
 	tcase_add_test(t, a_guest_without_rights_sees_no_account);
 	tcase_add_test(t, what_makes_no_sense_is_refused);
 	tcase_add_test(t, many_may_ask_first);
