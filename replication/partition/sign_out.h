@@ -7,7 +7,10 @@
  * Of one's own mailboxes it is a hint: the leader refuses whoever still asks (account_lets_in()).
  * The leaders of others' mailboxes do not know the account and go by it. So it is said again, at
  * growing intervals: a node may be cut off, a login may be under way, and the leader may die before
- * it says anything. Then the next one does: all replicas remember what they apply. */
+ * it says anything. Then the next one does: all replicas remember what they apply.
+ *
+ * A notice may arrive after a later change and a login with its credentials, for example from a
+ * leader that was cut off. The receiver must therefore check it with the current leader. */
 #ifndef REPLICATION_PARTITION_SIGN_OUT_H
 #define REPLICATION_PARTITION_SIGN_OUT_H
 

@@ -1,5 +1,5 @@
 /* dialog.c: the life of a dialog: from the greeting to the last thing that it waited for. Logins
- * stand in dialog_login.c, ops and reads in dialog_ask.c.
+ * stand in dialog_login.c, ops and reads in dialog_ask.c, sign-outs in dialog_sign_out.c.
  *
  *	TAKING --dialog_wait()--> waiting --dialog_go_on()--> TAKING ... --> closed --> end
  *
@@ -25,6 +25,7 @@ static const char *const end_texts[] = {
 		"Signed out by the operator, or because the password was changed; log in again",
 	[DIALOG_NONSENSE] = "Too many invalid commands",
 	[DIALOG_UNKNOWN] = "It is unknown whether the command was executed; please check",
+	[DIALOG_UNCONFIRMED] = "The account is temporarily unavailable; log in again",
 };
 
 void dialog_service_init(struct dialog_service *s, const struct dialog_protocol *p,
@@ -256,7 +257,7 @@ static void expect(struct dialog *d)
 
 static void drive(struct dialog *d)
 {
-	bool more = true, idle = finish_last(d);
+	bool more = !dialog_is_login_in_doubt(d), idle = finish_last(d);
 
 	d->calling++;
 	while (more && idle && dialog_is_heard(d) && !conn_is_full(d->conn)) {
@@ -268,7 +269,7 @@ static void drive(struct dialog *d)
 	if (d->moved != NULL || !dialog_is_heard(d))
 		return;
 	conn_set_deadline(d->conn, time_left(d, !idle));
-	if (!more && idle)
+	if (!more && idle && !dialog_is_login_in_doubt(d))
 		expect(d);
 }
 
@@ -381,6 +382,7 @@ void dialog_move(struct dialog *d, struct loop *to, void (*moved)(struct dialog 
 {
 	assert(d->op_then == NULL && d->read_then == NULL && d->attempt == NULL);
 	d->moved = moved;
+	dialog_suspend_login_check(d);
 	front_client_leave(&d->client);
 	conn_move(d->conn, to);
 }
@@ -394,6 +396,7 @@ static void on_moved(struct conn *c)
 	d->loop = conn_loop(c);
 	d->calling++;
 	front_client_enter(&d->client, front_of(d->loop));
+	dialog_check_login(d);
 	struct front *front = d->client.front;
 	uint64_t outer = front_set_command(front, d->client.command_ms);
 
@@ -418,15 +421,6 @@ void dialog_start_tls(struct dialog *d)
 }
 
 /* ---- the front ---- */
-
-static void on_signed_out(struct front_client *k, partition_id p, account_id a,
-			  uint64_t credentials)
-{
-	struct dialog *d = dialog_of_client(k);
-
-	if (visitor_is_signed_out(&d->who, front_router(k->front), p, a, credentials))
-		dialog_bye(d, DIALOG_SIGNED_OUT);
-}
 
 static void on_stop(struct front_client *k, bool now)
 {
@@ -458,7 +452,7 @@ static const struct front_client_ops client_ops = {
 	.op_late = dialog_on_op_late,
 	.read_frame = dialog_on_read_frame,
 	.mailbox_changed = on_mailbox_changed,
-	.signed_out = on_signed_out,
+	.signed_out = dialog_on_signed_out,
 	.stop = on_stop,
 	.retire = on_retire,
 };
@@ -568,6 +562,7 @@ static void on_closed(struct conn *c, enum conn_end why)
 	d->more = NULL;
 	d->moved = NULL;
 	dialog_drop_login(d);
+	dialog_drop_login_check(d);
 	dialog_drop_read(d);
 	d->calling++;
 	if (protocol_of(d)->closed != NULL)

@@ -27,6 +27,8 @@
  *   DI2  It outlives its connection as long as it waits. What is said then goes nowhere.
  *   DI3  An idle one holds neither an arena nor a buffer.
  *   DI4  Ops and reads show who has logged in. When the leader refuses that, the dialog ends.
+ *   DI5  After a notice of other credentials, nothing is taken until the leader has accepted the
+ *        login. If it refuses or does not answer, the dialog ends.
  *
  * Thread: the loop of the connection; the dialog moves with it. */
 #ifndef SERVER_DIALOG_DIALOG_H
@@ -40,17 +42,19 @@
 #include "storage/base/arena.h"
 #include "storage/base/metrics.h"
 
+struct ask;
 struct dialog;
 
 /* ---- a protocol ---- */
 
 /* Why the server ends it. */
 enum dialog_end {
-	DIALOG_STOPPING,   /* the server stops */
-	DIALOG_SIGNED_OUT, /* the account is gone, or has another password */
-	DIALOG_SILENT,     /* a deadline is over */
-	DIALOG_NONSENSE,   /* SESSION_BAD_COMMANDS_MAX in a row were no commands */
-	DIALOG_UNKNOWN,    /* it can't be known whether an op has happened */
+	DIALOG_STOPPING,    /* the server stops */
+	DIALOG_SIGNED_OUT,  /* the account is gone, or has another password */
+	DIALOG_SILENT,      /* a deadline is over */
+	DIALOG_NONSENSE,    /* SESSION_BAD_COMMANDS_MAX in a row were no commands */
+	DIALOG_UNKNOWN,     /* it can't be known whether an op has happened */
+	DIALOG_UNCONFIRMED, /* it may be signed out, and the leader does not answer */
 };
 
 /* What the dialog calls. But for `line` or `take` all may be NULL, where nothing is to be done. */
@@ -157,7 +161,9 @@ struct dialog {
 	bool listening;
 	bool stopping;
 
-	bool challenged; /* the client's next words are for `attempt` */
+	bool challenged;         /* the client's next words are for `attempt` */
+	bool has_notice;         /* DI5: a notice has arrived since the last check was sent */
+	struct ask *login_check; /* DI5; NULL: none is in flight */
 	struct auth_attempt *attempt;
 	struct buf user; /* as USER said it */
 

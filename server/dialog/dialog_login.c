@@ -155,5 +155,6 @@ void dialog_drop_login(struct dialog *d)
 
 void dialog_log_out(struct dialog *d)
 {
+	dialog_drop_login_check(d);
 	visitor_leave(&d->who, d->loop);
 }

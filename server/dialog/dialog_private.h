@@ -22,6 +22,17 @@ void dialog_on_op_late(struct front_client *k, struct op_call *c);
 void dialog_on_read_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f);
 struct dialog *dialog_of_client(struct front_client *k);
 
+/* dialog_sign_out.c (DI5). */
+void dialog_on_signed_out(struct front_client *k, partition_id p, account_id a,
+			  uint64_t credentials);
+bool dialog_is_login_in_doubt(const struct dialog *d);
+/* Sends the check if one is due. */
+void dialog_check_login(struct dialog *d);
+/* Call it before the dialog leaves its loop, and dialog_check_login() on the new one. */
+void dialog_suspend_login_check(struct dialog *d);
+/* The login or the connection has ended. */
+void dialog_drop_login_check(struct dialog *d);
+
 /* dialog_memory.c: handles conn_handler.on_buffers. */
 enum conn_buffer_policy dialog_charge_buffers(struct dialog *d, size_t bytes);
 

@@ -319,8 +319,9 @@ static void tls_began(struct dialog *d)
 
 static void bye(struct dialog *d, enum dialog_end why, const char *text)
 {
-	managesieve_reply(session_of(d), "BYE", why == DIALOG_STOPPING ? "TRYLATER" : NULL,
-			  span_str(text));
+	bool is_temporary = why == DIALOG_STOPPING || why == DIALOG_UNCONFIRMED;
+
+	managesieve_reply(session_of(d), "BYE", is_temporary ? "TRYLATER" : NULL, span_str(text));
 }
 
 static void closed(struct dialog *d, enum conn_end why)

@@ -7,7 +7,7 @@ import pytest
 
 from accidents import cut_cluster
 from lib.mails import simple_mail
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 from loads import STALL_LIMIT, Tally, append, subjects
 from repairs import STOPPED, fill_state, spoil_state, start_as_leader
 
@@ -61,6 +61,21 @@ def test_an_owner_that_is_cut_off_answers_nothing_stale(wide, way):
     looking.join(120)
     assert shown and "while-cut" in shown[0], shown
     wide.wait_healthy()
+
+
+@pytest.mark.ci
+def test_a_leader_that_has_missed_a_new_password_ends_no_session_when_it_returns(wide):
+    a = wide.account()
+    x = wide.others(a.owner)[0]
+    wide.admin(x).passwd(a.name, "the-first-change")
+    wide.net.cut(*places(wide, a.owner))
+    a.password = "the-second-change"
+    wide.admin(x).passwd(a.name, a.password)
+    session = wide.connect(x, a)
+    let_time_pass(2, "the former leader repeats the first change")
+    wide.net.mend()
+    wide.wait_healthy()
+    session.okay("NOOP")
 
 
 def silent_to(cluster, node):

@@ -112,7 +112,7 @@ static bool is_claim(const struct op_call *c)
 
 static bool is_login(const struct read_call *c)
 {
-	return c->read.what_case == TM__READ__WHAT_ACCOUNT_ROW;
+	return c->read.what_case == TM__READ__WHAT_ACCOUNT_ROW && c->read.asker == NULL;
 }
 
 void __real_router_op(struct router *r, struct op_call *c);

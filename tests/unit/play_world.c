@@ -176,6 +176,15 @@ void world_delete(const char *name)
 	other_does(TM__OP__WHAT_DELETE_MAILBOX, &d);
 }
 
+void world_sign_out(void)
+{
+	Tm__ChangeAccount change = TM__CHANGE_ACCOUNT__INIT;
+
+	change.sign_out = true;
+	change.password = other.number + 1;
+	other_does(TM__OP__WHAT_CHANGE_ACCOUNT, &change);
+}
+
 uint64_t world_modseq(const char *name)
 {
 	return mailbox(name)->pages->counters.highestmodseq;

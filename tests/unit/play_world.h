@@ -15,6 +15,8 @@ void world_flag(const char *name, uint32_t uid, const char *flags); /* replaces 
 void world_expunge(const char *name, uint32_t uid);
 void world_create(const char *name);
 void world_delete(const char *name);
+/* Gives alice new credentials, with the same password. */
+void world_sign_out(void);
 uint64_t world_modseq(const char *name);
 /* What changed and vanished in a mailbox is only on the disk from now on. */
 void world_unload(const char *name);

@@ -187,6 +187,12 @@ static void sign_out(uint16_t partition, uint64_t account, uint64_t credentials)
 	fake_run();
 }
 
+static void change_credentials(void)
+{
+	world_sign_out();
+	fake_run();
+}
+
 START_TEST(ends_when_the_account_is_another)
 {
 	struct conn *stranger = play_connect();
@@ -201,7 +207,7 @@ START_TEST(ends_when_the_account_is_another)
 	sign_out(1, alice->id.v, 12);
 	expect(quiet, "");
 	expect(idle, "");
-	sign_out(0, alice->id.v, 12);
+	change_credentials();
 	expect(quiet, EXPIRED);
 	expect(idle, EXPIRED);
 	ck_assert(fake_conn_is_closed(quiet) && fake_conn_is_closed(idle));
@@ -209,6 +215,82 @@ START_TEST(ends_when_the_account_is_another)
 	sign_out(0, alice->id.v, 0); /* deleted */
 	expect(quiet, EXPIRED);
 	expect(stranger, "");
+}
+END_TEST
+
+/* A leader that was cut off has missed the second change, and repeats the first. */
+START_TEST(an_outdated_notice_ends_no_later_session)
+{
+	struct account *alice = play_node_alice();
+
+	change_credentials();
+	uint64_t outdated = alice->credentials;
+
+	change_credentials();
+	struct conn *quiet = play_select(), *idle = play_select();
+
+	talk(idle, "a IDLE\r\n", "+ idling\r\n");
+	sign_out(0, alice->id.v, outdated);
+	talk(quiet, "a NOOP\r\n", "a OK NOOP completed\r\n");
+	world_append("INBOX", "", "x");
+	fake_run();
+	expect_part(idle, "* 1 EXISTS\r\n");
+	talk(idle, "DONE\r\n", "a OK IDLE completed\r\n");
+}
+END_TEST
+
+/* Returns a session whose login the leader has accepted, but which has not received that answer. */
+static struct conn *session_in_doubt(void)
+{
+	struct conn *c = play_login();
+
+	fake_hold(true);
+	sign_out(0, play_node_alice()->id.v, 12);
+	talk(c, "a NOOP\r\n", "");
+	return c;
+}
+
+static void deliver_answers(void)
+{
+	fake_hold(false);
+	fake_run();
+}
+
+START_TEST(commands_wait_until_the_leader_accepts_the_login)
+{
+	struct conn *c = session_in_doubt();
+
+	deliver_answers();
+	expect(c, "a OK NOOP completed\r\n");
+}
+END_TEST
+
+START_TEST(a_change_during_the_check_ends_the_session)
+{
+	struct conn *c = session_in_doubt();
+
+	change_credentials();
+	deliver_answers();
+	expect(c, EXPIRED);
+}
+END_TEST
+
+START_TEST(a_login_that_no_leader_confirms_ends)
+{
+	struct conn *c = session_in_doubt();
+
+	fake_fail_read(TM__OUTCOME__UNAVAILABLE);
+	deliver_answers();
+	expect(c, "* BYE [UNAVAILABLE] The account is temporarily unavailable; log in again\r\n");
+	ck_assert(fake_conn_is_closed(c));
+}
+END_TEST
+
+START_TEST(a_client_may_disconnect_during_the_check)
+{
+	fake_conn_die(session_in_doubt());
+	deliver_answers();
+	ck_assert_uint_eq(front_clients(play_front), 0);
 }
 END_TEST
 
@@ -295,6 +377,11 @@ int main(void)
 	tcase_add_test(t, ends_without_a_tag_when_the_fate_is_unknown);
 	tcase_add_test(t, ends_when_the_leader_refuses_who_asks);
 	tcase_add_test(t, ends_when_the_account_is_another);
+	tcase_add_test(t, an_outdated_notice_ends_no_later_session);
+	tcase_add_test(t, commands_wait_until_the_leader_accepts_the_login);
+	tcase_add_test(t, a_change_during_the_check_ends_the_session);
+	tcase_add_test(t, a_login_that_no_leader_confirms_ends);
+	tcase_add_test(t, a_client_may_disconnect_during_the_check);
 	tcase_add_test(t, a_mailbox_goes_while_it_is_selected);
 	tcase_add_test(t, who_is_signed_out_shares_nothing_more);
 	tcase_add_test(t, stops_with_the_server);

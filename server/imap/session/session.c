@@ -196,6 +196,7 @@ static void bye(struct dialog *d, enum dialog_end why, const char *text)
 		[DIALOG_SILENT] = NULL,
 		[DIALOG_NONSENSE] = NULL,
 		[DIALOG_UNKNOWN] = "UNAVAILABLE",
+		[DIALOG_UNCONFIRMED] = "UNAVAILABLE",
 	};
 
 	session_bye(imap_session_of(d), codes[why], text);
