@@ -458,10 +458,12 @@ static void on_frame(struct read_call *call, const Tm__ReadFrame *f)
 		send_chunks(c, f->copies);
 	}
 	if (f->end) {
+		/* Without an asker, NO_ACCOUNT is about the source, not about the client's login. */
+		bool is_source_gone = f->outcome == TM__OUTCOME__NO_MAILBOX ||
+				      (f->outcome == TM__OUTCOME__NO_ACCOUNT && c->reader != NULL);
+
 		c->reading = false;
-		/* The source is gone: so are the messages. */
-		c->read_outcome =
-			f->outcome == TM__OUTCOME__NO_MAILBOX ? TM__OUTCOME__GONE : f->outcome;
+		c->read_outcome = is_source_gone ? TM__OUTCOME__GONE : f->outcome;
 	} else {
 		c->owed++;
 	}

@@ -124,6 +124,7 @@ static void done(void *data, const Tm__OpResult *r)
 static void begin_move(void)
 {
 	static uint8_t id[16];
+	Tm__Asker guest = TM__ASKER__INIT;
 	Tm__MessageRow row = TM__MESSAGE_ROW__INIT;
 	Tm__CopiedMessage m = TM__COPIED_MESSAGE__INIT, *messages[] = { &m };
 	Tm__CopiesAnswer copies = TM__COPIES_ANSWER__INIT;
@@ -133,6 +134,7 @@ static void begin_move(void)
 	uidset_add(&uids, 7);
 	(void)carry_begin(NULL,
 			  &(struct carry_order){ .from_account = "ann",
+						 .from_asker = &guest,
 						 .mailbox = { 1 },
 						 .uids = &uids,
 						 .to_account = "joe",
@@ -170,6 +172,19 @@ START_TEST(it_may_have_arrived_all_the_same)
 	ck_assert(asked_op->op.end_move->arrived);
 	answer(TM__OP__WHAT_END_MOVE, TM__OUTCOME__DONE, 0);
 	ck_assert_int_eq(told, TM__OUTCOME__DONE);
+}
+END_TEST
+
+/* NO_ACCOUNT would mean the guest's own account, and end the session. */
+START_TEST(a_deleted_owner_does_not_sign_the_guest_out)
+{
+	begin_move();
+	end_read(TM__OUTCOME__NO_MAILBOX, NULL);
+	ck_assert_ptr_null(asked_read->read.asker);
+	end_read(TM__OUTCOME__NO_ACCOUNT, NULL);
+	answer(TM__OP__WHAT_WITHDRAW, TM__OUTCOME__WITHDRAWN, 0);
+	answer(TM__OP__WHAT_END_MOVE, TM__OUTCOME__NO_ACCOUNT, 0);
+	ck_assert_int_eq(told, TM__OUTCOME__GONE);
 }
 END_TEST
 
@@ -214,6 +229,7 @@ int main(void)
 
 	tcase_add_test(t, a_failure_is_told_when_it_is_taken_back);
 	tcase_add_test(t, it_may_have_arrived_all_the_same);
+	tcase_add_test(t, a_deleted_owner_does_not_sign_the_guest_out);
 	tcase_add_test(t, a_frame_of_a_newer_node_may_go);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
