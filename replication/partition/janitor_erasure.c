@@ -216,8 +216,7 @@ bool janitor_erasure_forgets(struct janitor_erasure *e, int64_t oldest, int64_t 
 
 enum verdict { BODY_COLLECT, BODY_KEEP, BODY_AWAIT_READER, BODY_AWAIT_UPLOAD };
 
-static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, enum body_kind kind,
-				     int64_t when)
+static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, enum body_kind kind)
 {
 	const struct partition *p = e->partition;
 	enum upload_use use = upload_table_use(p->accounts.uploads, g);
@@ -229,8 +228,8 @@ static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, en
 		return BODY_COLLECT;
 	if (use == UPLOAD_OF_ACCOUNT || e->accounts.deleted == 0)
 		return BODY_KEEP;
-	if (use == UPLOAD_NOT_OPEN && when < clock_real_seconds() - UPLOAD_QUIET_SECONDS)
-		return BODY_COLLECT; /* JA1 */
+	if (use == UPLOAD_NOT_OPEN)
+		return BODY_COLLECT; /* JA1: no op can use these chunks */
 	/* An upload of an unknown account has to expire, unless no account can need it. */
 	bool has_accounts = e->accounts.existing > 0 ||
 			    p->accounts.values.next_account > e->accounts.deleted + 1;
@@ -244,17 +243,19 @@ bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind 
 	assert(kind != BODY_IGNORED);
 	if (!has_deletions(e))
 		return !is_needed;
-	enum verdict verdict = kind == BODY_EXPIRED && !is_needed
-				       ? BODY_COLLECT
-				       : judge_early_body(e, g, kind, when);
+	enum verdict verdict =
+		kind == BODY_EXPIRED && !is_needed ? BODY_COLLECT : judge_early_body(e, g, kind);
 
 	e->found_work = e->found_work || verdict == BODY_COLLECT;
 	e->awaits_upload = e->awaits_upload || verdict == BODY_AWAIT_UPLOAD;
-	/* A message's time is that of its purge, which may be long after the account's deletion. */
-	if (verdict == BODY_AWAIT_READER || (verdict == BODY_AWAIT_UPLOAD && kind != BODY_UPLOAD))
+	/* A row's time may be that of a purge, long after the account's deletion. */
+	if (verdict == BODY_AWAIT_READER)
 		e->oldest_awaited = 0;
-	else if (verdict == BODY_AWAIT_UPLOAD)
-		e->oldest_awaited = MIN(e->oldest_awaited, when);
+	if (verdict == BODY_AWAIT_UPLOAD) {
+		int64_t stored = upload_table_last_stored(e->partition->accounts.uploads, g);
+
+		e->oldest_awaited = MIN(e->oldest_awaited, MIN(when, stored));
+	}
 	return verdict == BODY_COLLECT;
 }
 

@@ -12,8 +12,9 @@
  *
  * The collection is complete after a scan that found none of these and no deleted mailbox. A body
  * that may belong to a deleted account, but is being read or uploaded, delays the completion; an
- * upload only until it has stalled for UPLOAD_QUIET_SECONDS. A requester waits only for rows that
- * are as old as its request, so neither later requests nor a new leader prolong its wait.
+ * upload only while it is open, and until it has stalled for UPLOAD_QUIET_SECONDS. A requester
+ * waits only for uploads and results that are as old as its request, so neither later requests nor
+ * a new leader prolong its wait.
  *
  * Thread: the partition's loop, and during a scan the loader that runs it. */
 #ifndef REPLICATION_PARTITION_JANITOR_ERASURE_H

@@ -165,6 +165,13 @@ enum upload_use upload_table_use(const struct upload_table *t, guid g)
 	return u->account != 0 ? UPLOAD_OF_ACCOUNT : UPLOAD_OF_UNKNOWN;
 }
 
+int64_t upload_table_last_stored(const struct upload_table *t, guid g)
+{
+	const struct open_upload *u = g_hash_table_lookup(t->by_guid, &g);
+
+	return u == NULL ? 0 : u->when;
+}
+
 void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g)
 {
 	if (g.len == sizeof(guid))

@@ -35,6 +35,8 @@ enum upload_use {
 	UPLOAD_OF_UNKNOWN,
 };
 enum upload_use upload_table_use(const struct upload_table *t, guid g);
+/* Returns when the last chunk arrived, in unix seconds, or 0 if the upload is not open. */
+int64_t upload_table_last_stored(const struct upload_table *t, guid g);
 /* Its chunks are gone. Accepts bytes that are no guid. */
 void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g);
 /* Forget uploads that were not touched since `when` (unix seconds); the collector takes them. */

@@ -212,12 +212,32 @@ def begin_upload(node, name):
     return markers, c
 
 
+def begin_delivery(node, name):
+    """Like begin_upload(), but the leader does not learn whose message it is."""
+    markers, c = {name: marker()}, Lmtp(node.host, node.ports["lmtp"])
+    node.admin.add(name, "pw")
+    for command in "LHLO test.example", "MAIL FROM:<>", "RCPT TO:<%s>" % name, "DATA":
+        c.okay(command)
+    c.send_raw(message(markers[name], 3000000))
+    wait_until(lambda: find(node.data, markers), step=0.2)
+    return markers, c
+
+
+def test_an_erasure_does_not_wait_for_an_upload_that_a_restart_has_ended(node):
+    node.admin.add("ann", "pw")
+    markers, _ = begin_upload(node, "joe")
+    restart(node)
+    node.admin.delete("joe")
+    page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
+    wait_until(lambda: node.admin.checked("GET", page)["done"], 60, step=0.2)
+    assert find(node.data, markers) == {}
+
+
 def test_an_interrupted_upload_delays_an_erasure_for_minutes_and_a_restart_not_at_all(node):
     def progress():
         return node.admin.checked("GET", page)["nodes"][0]
     node.admin.add("ann", "pw")
-    markers, _ = begin_upload(node, "joe")
-    restart(node)
+    markers, _ = begin_delivery(node, "joe")
     node.admin.delete("joe")
     page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
     wait_until(lambda: "leaders" in progress()["activity"], step=0.2)
@@ -235,15 +255,14 @@ def test_an_erasure_does_not_wait_for_uploads_that_began_after_the_request(node,
     def progress():
         return node.admin.checked("GET", page)["nodes"][0]
     node.admin.add("eve", "pw")
-    joe, _ = begin_upload(node, "joe")
-    restart(node)
+    joe, _ = begin_delivery(node, "joe")
     node.admin.delete("joe")
     page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
     wait_until(lambda: "leaders" in progress()["activity"], step=0.2)
     node.clock.set_ahead(240 / DAY)
     ann, _ = begin_upload(node, "ann")
     node.admin.delete("ann")
-    assert node.stop() == 0
+    node.kill()  # The start then finds the upload in the log, and keeps it open.
     if is_new:  # like a node that has not heard of the request
         os.remove(os.path.join(node.data, "erasure"))
     node.clock.set_ahead(420 / DAY)

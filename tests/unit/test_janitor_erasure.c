@@ -42,6 +42,16 @@ static bool scan(enum body_kind kind, int64_t age_seconds)
 	return collects;
 }
 
+/* Opens the upload of that body, for an unknown account. */
+static void store_chunk(int64_t age_seconds)
+{
+	guid g = { { 1 } };
+
+	upload_table_stored(partition.accounts.uploads,
+			    &(Tm__ChunkStored){ .guid = { sizeof(g.b), g.b },
+						.when = clock_real_seconds() - age_seconds });
+}
+
 START_TEST(a_requester_waits_only_for_rows_as_old_as_its_request)
 {
 	uint64_t old = 0, recent = 0;
@@ -50,11 +60,28 @@ START_TEST(a_requester_waits_only_for_rows_as_old_as_its_request)
 	ck_assert(!janitor_erasure_request(&erasure, 0, &recent));
 	ck_assert(janitor_erasure_start(&erasure));
 	ck_assert(!janitor_erasure_request(&erasure, 200, &old));
+	store_chunk(190);
 	ck_assert(!scan(BODY_UPLOAD, 190));
 	ck_assert(!janitor_erasure_request(&erasure, 200, &old));
+	store_chunk(10);
 	ck_assert(!scan(BODY_UPLOAD, 10));
 	ck_assert(janitor_erasure_request(&erasure, 200, &old));
 	ck_assert(!janitor_erasure_request(&erasure, 0, &recent));
+}
+END_TEST
+
+START_TEST(an_upload_with_a_mime_structure_is_dated_by_its_last_chunk)
+{
+	uint64_t ticket = 0;
+
+	ck_assert(!janitor_erasure_request(&erasure, 200, &ticket));
+	ck_assert(janitor_erasure_start(&erasure));
+	store_chunk(190);
+	ck_assert(!scan(BODY_MESSAGE, 10)); /* a purge has renewed the row's time */
+	ck_assert(!janitor_erasure_request(&erasure, 200, &ticket));
+	store_chunk(10);
+	ck_assert(!scan(BODY_MESSAGE, 10));
+	ck_assert(janitor_erasure_request(&erasure, 200, &ticket));
 }
 END_TEST
 
@@ -68,6 +95,7 @@ START_TEST(a_later_request_does_not_restart_the_deletions)
 	ck_assert(!janitor_erasure_request(&erasure, 200, &first));
 	ck_assert(!janitor_erasure_request(&erasure, 200, &second));
 	ck_assert(!janitor_erasure_start(&erasure));
+	store_chunk(0);
 	ck_assert(!scan(BODY_UPLOAD, 0));
 	ck_assert(janitor_erasure_request(&erasure, 200, &first));
 	ck_assert(!janitor_erasure_request(&erasure, 200, &second)); /* it needs a later scan */
@@ -75,16 +103,14 @@ START_TEST(a_later_request_does_not_restart_the_deletions)
 }
 END_TEST
 
-START_TEST(an_upload_is_deleted_only_if_it_has_stalled_and_is_closed)
+START_TEST(an_upload_is_deleted_as_soon_as_it_is_closed)
 {
-	guid g = { { 1 } };
 	uint64_t ticket = 0;
 
 	ck_assert(!janitor_erasure_request(&erasure, 0, &ticket));
 	ck_assert(janitor_erasure_start(&erasure));
-	ck_assert(scan(BODY_UPLOAD, UPLOAD_QUIET_SECONDS + 1));
-	upload_table_stored(partition.accounts.uploads,
-			    &(Tm__ChunkStored){ .guid = { sizeof(g.b), g.b } });
+	ck_assert(scan(BODY_UPLOAD, 0));
+	store_chunk(UPLOAD_QUIET_SECONDS + 1);
 	ck_assert(!scan(BODY_UPLOAD, UPLOAD_QUIET_SECONDS + 1));
 	ck_assert(janitor_erasure_awaits_upload(&erasure));
 }
@@ -125,8 +151,9 @@ int main(void)
 	tcase_set_timeout(c, 60);
 	tcase_add_checked_fixture(c, setup, teardown);
 	tcase_add_test(c, a_requester_waits_only_for_rows_as_old_as_its_request);
+	tcase_add_test(c, an_upload_with_a_mime_structure_is_dated_by_its_last_chunk);
 	tcase_add_test(c, a_later_request_does_not_restart_the_deletions);
-	tcase_add_test(c, an_upload_is_deleted_only_if_it_has_stalled_and_is_closed);
+	tcase_add_test(c, an_upload_is_deleted_as_soon_as_it_is_closed);
 	tcase_add_test(c, only_uploads_of_unknown_accounts_expire_early);
 	tcase_add_test(c, a_read_error_neither_deletes_an_upload_nor_ends_the_collection);
 	suite_add_tcase(s, c);
