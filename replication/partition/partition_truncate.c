@@ -44,7 +44,8 @@ static log_seq not_needed(const struct partition *p, bool is_damaged)
 	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
 
 	if (!is_damaged && !room_is_scarce(p->owner->node->db->room))
-		to = least(least(to, standby_feed_log_limit(p)), erased.v > kept.v ? erased : kept);
+		to = least(least(to, standby_feed_log_limit(p, erased)),
+			   erased.v > kept.v ? erased : kept);
 	to = least(to, snapshot_hold(p));
 	return least(to, p->replica.applied);
 }

@@ -22,6 +22,9 @@
 enum {
 	RETENTION_MILLISECONDS = 60 * 1000, /* SB6: of the log, and of an unused snapshot */
 	PAUSE_MAX_MILLISECONDS = 200,
+	/* SB8. The next two points that the standby reports may have been found already, and the
+	 * third may end before an open group. Counting them needs no clock. */
+	POINTS_TO_COPY = 4,
 	PACK_LAG_MAX_SECONDS = 12 * 3600, /* half of the shortest cold.keep */
 };
 
@@ -36,6 +39,10 @@ struct standby_feed {
 	/* The last applied entry at two moments, a retention period apart. */
 	log_seq older, newer;
 	uint64_t sampled_ms;
+
+	log_seq copied;  /* the standby has the entries up to this one */
+	log_seq copying; /* and these, once node.standby_points has reached: */
+	uint64_t awaited_points;
 
 	struct offered_snapshot snapshot;
 
@@ -223,13 +230,24 @@ void standby_feed_tick(struct partition *p, uint64_t now_ms)
 		f->newer = p->replica.applied;
 		f->sampled_ms = now_ms;
 	}
+	uint64_t points = atomic_load(&n->standby_points);
+
+	if (points >= f->awaited_points) {
+		f->copied = f->copying;
+		f->copying = p->replica.applied;
+		f->awaited_points = points + POINTS_TO_COPY;
+	}
 	if (n->peers == NULL && partition_recovered(p) && !p->stopped)
 		partition_truncate(p); /* a standalone node has no replica tick */
 }
 
-log_seq standby_feed_log_limit(const struct partition *p)
+log_seq standby_feed_log_limit(const struct partition *p, log_seq erased)
 {
-	return standby_feed_is_on(p) ? p->standby->older : (log_seq){ UINT64_MAX };
+	const struct standby_feed *f = p->standby;
+
+	if (!standby_feed_is_on(p))
+		return (log_seq){ UINT64_MAX };
+	return (log_seq){ MAX(f->older.v, MIN(erased.v, f->copied.v)) };
 }
 
 bool standby_feed_needs_packs(const struct partition *p)
@@ -249,13 +267,18 @@ bool standby_feed_pauses(const struct partition *p)
 static void take_poll(struct partition *p, const Tm__ReadStandby *read)
 {
 	struct standby_feed *f = p->standby;
+	struct node *n = p->owner->node;
 
 	if (!read->pause && f->paused_until_ms != 0)
 		owner_ready(p->owner, p);
 	f->paused_until_ms = read->pause ? owner_now_ms(p->owner) + PAUSE_MAX_MILLISECONDS : 0;
 	if (read->report == NULL || !standby_feed_is_on(p))
 		return;
-	atomic_store(&f->synced_ms, read->report->synced_ms);
+	int64_t synced_ms = read->report->synced_ms;
+
+	atomic_store(&f->synced_ms, synced_ms);
+	if (synced_ms != 0 && atomic_exchange(&n->standby_synced_ms, synced_ms) != synced_ms)
+		atomic_fetch_add(&n->standby_points, 1);
 	if (p->id.v != 0)
 		return;
 	arena_reset(&f->arena);

@@ -26,7 +26,7 @@ from lib.ports import free_ports
 from lib.server import Admin, with_hooks
 from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
                           recorded_epochs, run_command, standby_port)
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 from tidemark.standby.report import unreadable_lines
 
 pytestmark = pytest.mark.tidemark_only
@@ -86,7 +86,7 @@ def erase_on_nodes(main, name):
     """This also truncates all logs. Returns the erasure's path."""
     main.admin.delete(name)
     path = "/erasures/%d" % main.admin.checked("POST", "/accounts/%s/erase" % name)["id"]
-    # Without hooks, a pass waits for up to two minutes of log to expire, and two may be needed.
+    # Without hooks, a pass waits up to two minutes for an absent standby, and two may be needed.
     wait_until(lambda: main.admin.checked("GET", path)["nodes"][0]["done"], 400, step=0.2)
     return path
 
@@ -423,6 +423,28 @@ def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby
     take_over(standby, "switch")
     assert inboxes(standby.connect) == expected and standby.stop() == 0
     assert_consistent(standby.data)
+
+
+def test_an_erasure_waits_for_the_log_only_until_the_standby_has_it(make_site):
+    def progress():
+        return main.admin.checked("GET", path)
+    main = make_site(env={"TIDEMARK_STANDBY_MILLISECONDS": "600000"}).start()
+    add_users(main.admin, main.connect)
+    standby = make_site().join(main.admin, [main.link]).start()
+    markers = {"small": erasure.marker(), "large": erasure.marker()}
+    store(main, "ann", SMALL)
+    with main.connect("eve") as c:
+        append_all(c, [erasure.message(markers["small"]), erasure.message(markers["large"], LARGE)])
+    standby.wait_synced()
+    assert standby.stop() == 0 and erasure.find(standby.data, markers)
+    main.admin.delete("eve")
+    path = "/erasures/%d" % main.admin.checked("POST", "/accounts/eve/erase")["id"]
+    wait_until(lambda: "log to be truncated" in progress()["nodes"][0]["activity"], step=0.2)
+    let_time_pass(3, "the standby is absent")
+    standby.start()
+    wait_until(lambda: progress()["done"], 90, step=0.2)
+    assert not erasure.find(main.data, markers) and not erasure.find(standby.data, markers)
+    assert "snapshot installed" not in "".join(standby.logs)
 
 
 @pytest.mark.parametrize("is_announced", [True, pytest.param(False, marks=pytest.mark.ci)])
