@@ -287,17 +287,31 @@ static int take_collection(struct puller *p, const Tm__StandbyAnswer *answer)
 	return OK;
 }
 
-/* The copy has reached the point, and so has the deletions that preceded its erasures. */
+static void report_erased(struct puller *p, uint64_t id)
+{
+	for (size_t i = 0; i < p->report.n_erased; i++)
+		if (p->erased[i] == id)
+			return;
+	if (p->report.n_erased < STANDBY_ERASURES_MAX)
+		p->erased[p->report.n_erased++] = id;
+}
+
+/* The copy has reached the point, and so has the deletions that preceded its erasures. The report
+ * also names earlier erasures, because a new leader of partition 0 has not heard of them. */
 static int serve_erasures(struct puller *p, const Tm__SyncPoint *point)
 {
 	static const struct read_kind collection = { TM__READ_STANDBY__KIND__COLLECT,
 						     prepare_collection, take_collection };
+	uint64_t earlier[STANDBY_ERASURES_MAX];
+	size_t earlier_count = eraser_list_done(p->eraser, earlier, STANDBY_ERASURES_MAX);
 
 	p->report.n_erased = 0;
 	for (size_t i = 0; i < point->n_erasures && i < STANDBY_ERASURES_MAX; i++)
 		if (point->erasures[i] != 0 &&
 		    eraser_request(p->eraser, point->erasures[i]).is_done)
-			p->erased[p->report.n_erased++] = point->erasures[i];
+			report_erased(p, point->erasures[i]);
+	for (size_t i = 0; i < earlier_count; i++)
+		report_erased(p, earlier[i]);
 	int rc = pull(p, &collection, point);
 
 	return MIN(rc, OK);

@@ -533,6 +533,13 @@ static const struct erasure_request *find_or_add_request(struct eraser *e, uint6
 	return r;
 }
 
+/* Ignores the items in DIR/aside. The lock is held. */
+static bool is_erased(const struct eraser *e, const struct erasure_request *r)
+{
+	return r->number <= e->requests.served &&
+	       (e->oldest_deletion == 0 || e->oldest_deletion > r->when);
+}
+
 struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 {
 	assert(id != 0);
@@ -540,8 +547,7 @@ struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 	pthread_mutex_lock(&e->lock);
 	const struct erasure_request *r = find_or_add_request(e, id);
 	struct erasure_answer answer = {
-		.is_done = r->number <= e->requests.served &&
-			   (e->oldest_deletion == 0 || e->oldest_deletion > r->when),
+		.is_done = is_erased(e, r),
 		.activity = e->activity == idle ? "starting" : e->activity,
 	};
 
@@ -550,6 +556,22 @@ struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 						  e->blocker == NULL ? "done" : e->blocker };
 	pthread_mutex_unlock(&e->lock);
 	return answer;
+}
+
+size_t eraser_list_done(struct eraser *e, uint64_t *ret, size_t max)
+{
+	size_t count = 0;
+
+	pthread_mutex_lock(&e->lock);
+	for (uint64_t i = 1; i <= e->requests.count && i <= ERASER_REQUESTS_MAX; i++) {
+		const struct erasure_request *r =
+			&e->requests.ring[(e->requests.count - i) % ERASER_REQUESTS_MAX];
+
+		if (count < max && e->blocker == NULL && is_erased(e, r))
+			ret[count++] = r->id;
+	}
+	pthread_mutex_unlock(&e->lock);
+	return count;
 }
 
 struct aside_keeper *eraser_aside_keeper(const struct eraser *e)

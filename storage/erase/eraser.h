@@ -34,6 +34,7 @@
 #include "storage/base/ids.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct aside_keeper;
@@ -96,6 +97,8 @@ struct erasure_answer {
 /* Requests the erasure of everything that was deleted before this id was made (erasure_id.h), and
  * returns its progress. A restart does not forget the request. */
 struct erasure_answer eraser_request(struct eraser *e, uint64_t id);
+/* Stores the ids of up to `max` finished requests, the newest first, and returns their number. */
+size_t eraser_list_done(struct eraser *e, uint64_t *ret, size_t max);
 
 struct eraser_figures {
 	int64_t oldest_deletion; /* that is not erased, in unix seconds; 0: none */

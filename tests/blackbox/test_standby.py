@@ -447,6 +447,16 @@ def test_an_erasure_waits_for_the_log_only_until_the_standby_has_it(make_site):
     assert "snapshot installed" not in "".join(standby.logs)
 
 
+def test_the_standby_reports_an_erasure_to_a_leader_that_has_not_heard_of_it(main, standby):
+    path = erase_on_nodes(main, "eve")
+    wait_until(lambda: main.admin.checked("GET", path)["done"], step=0.2)
+    restart(standby)
+    restart(main)
+    for _ in range(2):  # Each round reports the result of the previous one.
+        standby.wait_synced()
+    assert main.admin.checked("GET", path)["standby"] == "done"
+
+
 @pytest.mark.parametrize("is_announced", [True, pytest.param(False, marks=pytest.mark.ci)])
 def test_a_standby_keeps_what_a_restored_main_site_has_lost(main, standby, is_announced):
     main.stop()

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from lib import erasure
 from lib.bitflips import (LARGE, append_all, bodies, flip_in_mail, random_mail, scrub,
                           write_to_files)
 from lib.browser import Browser
@@ -66,6 +67,30 @@ def test_a_standby_follows_a_failover_and_takes_over(sites, make_cluster, action
     for i in range(16):
         account = {"name": "late%d" % i, "password": PASSWORD}
         assert cluster.admin(1).request("POST", "/accounts", account)[0] == 503
+
+
+@pytest.mark.ci
+def test_an_erasure_with_a_standby_stays_done_after_a_failover(sites):
+    cluster, standby, _ = sites
+    cluster.wait_spread()
+    joe, markers = cluster.account(), {"body": erasure.marker()}
+    append_all(cluster.connect(1, joe), [erasure.message(markers["body"], LARGE)])
+    standby.start().wait_synced()
+    assert erasure.find(standby.data, markers)
+    leader = cluster.wait_healthy()["partitions"][0]["leader"]
+    admin = cluster.admin(cluster.others(leader)[0])
+    admin.delete(joe.name)
+    path = "/erasures/%d" % admin.checked("POST", "/accounts/%s/erase" % joe.name)["id"]
+    wait_until(lambda: admin.checked("GET", path)["done"], step=0.2)
+    for folder in [standby.data, *map(cluster.data, cluster.ids())]:
+        assert not erasure.find(folder, markers)
+    cluster.kill(leader)
+    cluster.start(leader)
+    cluster.wait_healthy()
+    cluster.wait_spread()
+    for _ in range(2):  # Each round reports the result of the previous one.
+        standby.wait_synced()
+    assert admin.checked("GET", path)["standby"] == "done"
 
 
 @pytest.mark.ci
