@@ -23,9 +23,9 @@ RIGHTS = "lrswite"
 PAUSE_SECONDS = 7  # before an action, on average; its first time comes sooner
 STEP_LIMIT = 300  # seconds, with all repetitions
 AFTERMATH_SECONDS = 15  # in which a step may still fail after a fault
-# Seconds. The waits of docs/erasure.md add up: seven minutes for an upload that a fault interrupts
-# soon after the request, and two for each pass, which a restart or a new node repeats.
-ERASURE_LIMIT = 900
+# Seconds, from docs/erasure.md: the waits for uploads and keywords, for an unused copy and for the
+# standby's collection, and a fault before each of the two polls that the standby needs.
+ERASURE_LIMIT = 510 + 60 + 60 + 2 * 45
 ERASED_SIZES = (100, 200_000)  # Each marker costs a scan of all files.
 BACKUPS_MAX = 6  # then the directory is replaced, because backups expire only after days
 
@@ -219,7 +219,9 @@ class Operator(threading.Thread):
         if not progress["done"] and seconds < ERASURE_LIMIT:
             return False
         self.erasure = None
-        require(progress["done"], "not done after %d s: %s", seconds, progress)
+        require(progress["done"], "not done after %d s: standby %s, unfinished nodes %s", seconds,
+                progress.get("standby"),
+                {n["node"]: n["activity"] for n in progress["nodes"] if not n["done"]})
         if found := self.find_markers(markers):
             raise Wrong("an erased account is still in %s" % found)
         self.tally.say("    the erasure was done within %d s" % seconds)

@@ -105,6 +105,8 @@ class Soak:
             if name in ("add-node", "remove-node") and \
                     time.monotonic() + actions.ERASURE_LIMIT / 2 < self.end:
                 self.operator.start_erasure()
+            else:  # Only a poll passes the request to new nodes and to the standby.
+                self.operator.is_erased()
         with self.tally.checking("fault " + name):
             self.faults.inflict(name)
             self.tally.count("fault " + name)
