@@ -20,6 +20,7 @@ from lib.ports import free_ports
 from lib.server import ROOT, binary, with_hooks
 from lib.standbys import run_command
 from lib.waiting import wait_until
+from tidemark.account.erasing import wait_for_nodes
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -349,3 +350,11 @@ def test_the_audit_log_loses_the_name_of_an_erased_target(node):
     log = run_command(node.admin, "audit", "--domain", "example.org", "--limit", "200").stdout
     assert "for %s…@gone.example, %s, %s…." % (word[0], ", ".join(others), word[0]) in log
     assert "(catch all: n…@example.org)" in log and log.count("set the targets") == 101
+
+
+def test_the_command_outlasts_a_new_leader_that_has_not_heard_from_the_standby():
+    def progress(standby):
+        return {"id": 1, "done": standby == "done", "standby": standby,
+                "nodes": [{"node": 1, "done": True, "reached": True, "activity": "done"}]}
+    admin = SimpleNamespace(get=lambda _: progress("done"))
+    assert wait_for_nodes(admin, progress("unreachable"))["done"]

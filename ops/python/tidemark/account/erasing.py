@@ -42,9 +42,12 @@ def wait_for_nodes(admin: Admin, progress: Any) -> Any:
         left = [node for node in progress["nodes"] if not node["done"]]
         blocked = [node for node in left if node["activity"].startswith("blocked")]
         if not left and standby == "unreachable":
-            raise Trouble("the erasure is pending on the standby, which is not following. Run this "
-                          "command again when it is, or run `ops/standby remove` and wipe its disk")
-        if not left or any(node["reached"] and node not in blocked for node in left):
+            # A new leader has no report from the standby for a moment.
+            if time.monotonic() - last_working > UNREACHABLE_SECONDS:
+                raise Trouble("the erasure is pending on the standby, which is not following. Run "
+                              "this command again when it is, or run `ops/standby remove` and wipe "
+                              "its disk")
+        elif not left or any(node["reached"] and node not in blocked for node in left):
             last_working = time.monotonic()
         elif blocked:
             raise Trouble("the erasure is not complete, because these nodes keep data aside that "
