@@ -6,18 +6,21 @@ To add an action, write its method and list it in ACTIONS.
 import itertools
 import os
 import random
+import re
 import shutil
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import sessions
-from lib import erasure
+from lib import domain_keys, erasure
 from lib.imapc import Lit, quote
+from lib.waiting import wait_until
 from model import DOMAINS, FOLDERS, PASSWORD, SHARED, User, script
 from tally import Wrong, require
 
-ACTIONS = ("rename", "block", "limit-quota", "empty-recovery-folder", "delete-and-restore")
+ACTIONS = ("rename", "block", "limit-quota", "empty-recovery-folder", "delete-and-restore",
+           "restore-domain")
 KINDS = ["action " + name for name in ACTIONS + ("backup", "request-erasure")]
 RIGHTS = "lrswite"
 PAUSE_SECONDS = 7  # before an action, on average; its first time comes sooner
@@ -167,6 +170,20 @@ class Operator(threading.Thread):
             list(pool.map(lambda n: self.insist(lambda *_: step(n)), self.site.cluster.ids()))
         self.tally.count("action backup")
 
+    def forget_removed_nodes(self):
+        """Is called between faults, after a backup."""
+        for share in os.listdir(self.backups):
+            found = re.match(r"node(\d+)-", share)
+            if found and int(found[1]) not in self.site.cluster.ids():
+                self.site.command(self.site.nodes()[0], "backup", "--forget", share,
+                                  "--to", self.backups)
+                require(share not in os.listdir(self.backups), "%s is not forgotten", share)
+                self.tally.count("action forget-backups")
+
+    def restore(self, *what):
+        self.insist(lambda node, _: self.site.command(
+            node, "restore", *what, "--into", "--from", self.backups, *node.imap_options))
+
     def delete_and_restore(self, user):
         """The clients also rely on the restored alias, filter and rights."""
         def settings(node, _):
@@ -177,12 +194,47 @@ class Operator(threading.Thread):
         before = self.insist(settings)
         self.back_up()
         self.ask("DELETE", "/accounts/" + user.name, done=[404])
-        self.insist(lambda node, _: self.site.command(
-            node, "restore", user.name, "--into", "--from", self.backups, "--insecure",
-            "--server", "%s:%d" % (node.host, node.ports["imap"])))
+        self.restore(user.name)
         after = self.insist(settings)
         require(after == before, "a restore has changed the settings %r to %r", before, after)
         self.signed_out(user)
+
+    def delete_domain(self, domain):
+        def status(node, _):
+            found = node.admin.request("GET", "/domains/" + domain)[0]
+            assert found < 500, found
+            return found
+        self.ask("DELETE", "/domains/" + domain, done=[404])
+        wait_until(lambda: self.insist(status) == 404, STEP_LIMIT, step=0.3)
+
+    def restore_domain(self, _):
+        """Uses a domain of its own, which the model does not know."""
+        def settings(node, _):
+            found = node.admin.checked("GET", "/domains/" + domain)
+            return (found["created"], found["max_accounts"],
+                    domain_keys.selectors(node.admin, domain),
+                    node.admin.checked("GET", "/aliases/info@" + domain)["targets"])
+
+        def bodies(c):
+            c.select()
+            return [m["BODY[]"] for m in c.okay("UID FETCH 1:* (BODY.PEEK[])").by_uid().values()]
+        customer = User(next(self.numbers))
+        domain = "shop%d.example" % customer.number
+        customer.name = "owner@" + domain
+        self.ask("POST", "/domains", {"name": domain, "max_accounts": 3}, done=[409])
+        self.ask("POST", "/domains/%s/dkim/rotate" % domain, done=[409])
+        self.create(customer)
+        self.ask("POST", "/aliases", {"name": "info@" + domain, "targets": [customer.name]},
+                 done=[409])
+        self.in_session(customer, lambda c: erasure.append(c, erasure.message("order", 100_000)))
+        before = self.insist(settings), self.in_session(customer, bodies)
+        self.back_up()
+        self.delete_domain(domain)
+        self.restore("--domain", domain)
+        after = self.insist(settings), self.in_session(customer, bodies)
+        require(after[0] == before[0], "a restore has changed %r to %r", before[0], after[0])
+        require(after[1] == before[1], "a restore has changed the mail of %s", customer.name)
+        self.delete_domain(domain)
 
     # ---- erasure
 

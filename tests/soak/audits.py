@@ -22,11 +22,12 @@ from sites import PARTITIONS
 from tally import Wrong, require
 
 AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing", "domains",
-          "push", "importing", "backup", "standby", "scrub", "store", "retention", "options")
+          "push", "importing", "backup", "standby", "rescue", "scrub", "store", "retention",
+          "options")
 # These count the evidence that a background job has done something.
 JOBS = {"job index": "tidemark_search_index_messages", "job scrub": "tidemark_scrub_read_bytes",
         "job packing": "tidemark_cold_bytes"}
-KINDS = ["audit " + name for name in AUDITS] + list(JOBS) + ["job push"]
+KINDS = ["audit " + name for name in AUDITS] + list(JOBS) + ["job push", "job rescue"]
 LIMIT = 180  # seconds for anything that the site does by itself
 EXPIRED = "expired"  # the subject of a message that retention must delete
 
@@ -66,6 +67,7 @@ class Audits:
         self.operator, self.rng, self.users = soak.operator, soak.rng, soak.model.users
         self.devices = {}
         self.expiring = None  # the user whose Trash has an old message
+        self.promoted = None  # the data directory of the standby's latest copy
 
     def run(self):
         seconds = {}
@@ -111,7 +113,7 @@ class Audits:
             path.write_text(text)
             self.site.cluster.signal(odd, signal.SIGHUP)
         odd = self.node().id
-        path = Path(self.site.cluster.dir, "node%d" % odd, "tidemarkd.yaml")
+        path = Path(self.site.config_of(odd))
         original = path.read_text()
         reload(original + "quota-warnings: {percent: [100]}\n")
         try:
@@ -274,13 +276,13 @@ class Audits:
             check_rights(server, user)
         if server.stop() != 0:
             raise Wrong(server.log_tail())
-        shutil.rmtree(server.data)
 
     def backup(self):
         self.operator.back_up()
         server = self.site.clone("restored")
         self.site.command(None, "restore", "--to", server.data, "--from", self.operator.backups)
         self.check_clone(server)
+        self.operator.forget_removed_nodes()
 
     def standby(self):
         """Promotes a copy of the paused standby's files. A restart would hide its growth."""
@@ -310,3 +312,30 @@ class Audits:
         done = act("force-promote")
         require(done.returncode == 0, "the copy cannot be promoted: %s", done.stderr)
         self.check_clone(server)
+        self.promoted = server.data
+
+    def rescue(self):
+        """Deletes a message, and gets it back from the promoted copy."""
+        choices = [(m, place) for user in self.certain() if user is not self.expiring
+                   for m, place in self.model.held_by(user) if m.is_plain]
+        if not choices:
+            return
+        (message, place), node = self.rng.choice(choices), self.node()
+        with sessions.imap(node, place.user) as c:
+            c.select(place.folder)
+            (uid,) = c.okay("UID SEARCH SUBJECT " + message.token).search()
+            c.okay("UID STORE %d +FLAGS.SILENT (\\Deleted)" % uid)
+            c.okay("UID EXPUNGE %d" % uid)
+        result = self.site.command(node, "rescue", self.promoted, "--account", place.user.name,
+                                   "--work", self.site.new_folder("work"), *node.imap_options)
+        require(result["added"] == 1, "the rescue of %s ended with %s", message.token, result)
+        self.model.compare(self.of_all_users(read_folders))
+        self.tally.count("job rescue")
+
+    def switch(self):
+        """Retires the main site, so it can only end a run."""
+        standby = self.site.standby
+        require(standby.stop() == 0, "%s", standby.log_tail())
+        result = standby.succeed("switch")
+        require(result["lossless"] and not result["unreadable_count"], "%s", result)
+        self.check_clone(standby)

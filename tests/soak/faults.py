@@ -3,15 +3,17 @@
 To add a fault, write its method, and list it in FAMILIES and in the table of logs.py.
 """
 import collections
+import os
 import shutil
 import signal
+import subprocess
 import time
 
 from lib import faults
 from sites import LAST_NODE
 
 FAMILIES = {
-    "kill": ["kill", "kill-leader", "stop", "kill-machine"],
+    "kill": ["kill", "kill-leader", "stop", "kill-machine", "unmount"],
     "pause": ["pause"],
     "network": ["cut-peer", "cut-peers", "cut-etcd", "cut-off", "lossy", "late"],
     "etcd": ["kill-etcd", "pause-etcd", "kill-witness"],
@@ -77,6 +79,22 @@ class SoakFaults(faults.Faults):
         self.say("drain and remove node %d" % node)
         self.drain_and_remove(node)
         shutil.rmtree(self.cluster.data(node))
+
+    # ---- a disk
+
+    def unmount(self):
+        node = self.a_victim()
+        self.say("kill -9 node %d, and start it without its disk" % node)
+        self.excuse(node)
+        self.cluster.kill(node)
+        data = self.cluster.data(node)
+        os.rename(data, data + ".unmounted")
+        os.mkdir(data, 0o700)
+        done = subprocess.run([self.site.launcher, "--config", self.site.config_of(node)],
+                              capture_output=True, text=True, timeout=SERVES_LIMIT)
+        assert done.returncode != 0 and "--forget-installation" in done.stderr, done
+        os.rename(data + ".unmounted", data)  # fails if the node has created a file
+        self.cluster.start(node)
 
     # ---- two machines and a witness, each with a member of etcd
 

@@ -45,6 +45,7 @@ class Node:
         self.id, self.host, self.admin = number, cluster.host(number), cluster.admin(number)
         self.ports = {name: cluster.port(number, name) for name in ("imap", "imaps", "lmtp")}
         self.ports.update(site.ports_of(number), jmap_tls=cluster.port(number, "jmaps"))
+        self.imap_options = ["--insecure", "--server", "%s:%d" % (self.host, self.ports["imap"])]
 
 
 class StandbyLink(Link):
@@ -81,9 +82,10 @@ class Site(contextlib.ExitStack):
         self.host = self.net.prefix + ".254" if self.net else "127.0.0.1"  # as the nodes see us
         self.first_port = free_ports(len(LISTENERS) * LAST_NODE)[0]
         self.start_services()
+        self.launcher = self.write_launcher()
         self.cluster = Cluster(
             self.layout["nodes"], self.layout["etcd"], PARTITIONS, net=self.net, jmap=True,
-            args="--collect-after %d" % COLLECT_SECONDS, program=self.write_launcher(),
+            args="--collect-after %d" % COLLECT_SECONDS, program=self.launcher,
             last_node=LAST_NODE, env={"NODE_OPTIONS": yaml(self.sections()),
                                       "MIN_INSYNC": str(self.layout["min_insync"]), **env})
         self.callback(self.end_cluster)
@@ -147,6 +149,9 @@ class Site(contextlib.ExitStack):
         self.standby.write_config()
         os.chmod(self.standby.data, 0o700)
         self.standby.join(self.nodes()[0].admin, self.links).start()
+
+    def config_of(self, node):
+        return os.path.join(self.cluster.dir, "node%d" % node, "tidemarkd.yaml")
 
     def new_folder(self, name):
         path = os.path.join(self.dir, name)

@@ -59,8 +59,10 @@ class Soak:
             self.tally.missing(self.work_of_rounds())
 
     def expected(self):
-        always = ["check " + name for name in ("verify", "logs", "replicas")] + resources.KINDS
-        return always + audits.KINDS + self.work_of_rounds() + ["action erase"] * self.is_long
+        always = ["check " + name for name in ("verify", "logs", "switch", "replicas")]
+        if self.is_long:
+            always += ["action erase", "action forget-backups"]
+        return always + resources.KINDS + audits.KINDS + self.work_of_rounds()
 
     def run(self):
         self.operator.set_up()
@@ -136,8 +138,10 @@ class Soak:
         if self.tally.must_stop():
             return
         self.check_logs()
+        with self.tally.checking("check switch"):
+            self.audits.switch()
+            self.tally.count("check switch")
         with self.tally.checking("check replicas"):
-            assert self.site.standby.stop() == 0, self.site.standby.log_tail()
             replicas.assert_identical(self.site.cluster)
             assert not self.site.cluster.complaints(), self.site.cluster.complaints()
             self.tally.count("check replicas")
