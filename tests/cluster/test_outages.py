@@ -5,6 +5,7 @@ about one deadline. The times are those of "What clients notice" in docs/trouble
 """
 import concurrent.futures
 import contextlib
+import email.utils
 import glob
 import os
 import re
@@ -13,8 +14,10 @@ import time
 
 import pytest
 
+from lib import nets
 from lib.cold_commands import wait_packed
 from lib.cold_stores import S3Mock, cold_section
+from lib.erasure import Clock
 from lib.managesievec import WORKER
 from lib.outage_requests import (BODY, CHANGE, KINDS, LOCAL, LOGIN, LOOKUP, READ, REFUSED, REPORT,
                                  ROWS, SASL, SERVED, Client)
@@ -66,14 +69,15 @@ class Table:
         self.cells = self.prepare(*KINDS)
 
     def prepare(self, *kinds):
-        return [(row, leader, row.prepare(
-            Client(self.site, row.listener, self.site.account(leader), self.stack)))
-            for row in ROWS for leader in self.leaders
-            if row.kind in kinds and ("script" not in row.name or os.path.exists(WORKER))]
+        with self.site.on_loopback():
+            return [(row, leader, row.prepare(
+                Client(self.site, row.listener, self.site.account(leader), self.stack)))
+                for row in ROWS for leader in self.leaders
+                if row.kind in kinds and ("script" not in row.name or os.path.exists(WORKER))]
 
     def check(self, stated, cells=None):
         cells, wrong = cells or self.cells, []
-        with concurrent.futures.ThreadPoolExecutor(len(cells)) as pool:
+        with self.site.on_loopback(), concurrent.futures.ThreadPoolExecutor(len(cells)) as pool:
             results = list(pool.map(attempt, [send for _, _, send in cells]))
         for (row, leader, _), (answer, took) in zip(cells, results):
             expected, seconds = stated[row.kind]
@@ -95,7 +99,11 @@ def make_table():
     with contextlib.ExitStack() as stack:
         sites = []
 
-        def make(leaders=(1, 2, 3), **options):
+        def make(leaders=(1, 2, 3), has_net=False, **options):
+            if has_net:
+                options["net"], why = nets.make(members=1)
+                if why:
+                    pytest.skip("no network namespaces here: " + why)
             try:
                 sites.append(stack.enter_context(contextlib.closing(Site(listeners(), **options))))
             except OSError as e:
@@ -108,6 +116,13 @@ def make_table():
 
 
 def interrupt(cluster, how, nodes, etcd=False):
+    """Nodes that are "cut off" keep running, and reach each other. With `etcd`, it is on their
+    side of the split."""
+    if how == "cut off":
+        far, near = (["node%d" % n for n in side] for side in (nodes, cluster.others(*nodes)))
+        (far if etcd else near).append("etcd1")
+        cluster.net.cut(far, near)
+        return
     if etcd:
         cluster.etcd_signal(1, signal.SIGSTOP if how == "paused" else signal.SIGKILL)
     for node in nodes:
@@ -119,9 +134,10 @@ def interrupt(cluster, how, nodes, etcd=False):
     pytest.param("paused", [3], [1, 3], id="one paused, other leaders", marks=pytest.mark.slow),
     pytest.param("down", [3], [1, 2, 3], id="one down", marks=pytest.mark.slow),
     pytest.param("down", [2, 3], [1, 2], id="two down", marks=pytest.mark.slow),
-    pytest.param("paused", [2, 3], [1, 2], id="cut off", marks=pytest.mark.slow)])
+    pytest.param("paused", [2, 3], [1, 2], id="two paused", marks=pytest.mark.slow),
+    pytest.param("cut off", [2, 3], [1, 2], id="cut off", marks=pytest.mark.slow)])
 def test_etcd_and_nodes_fail(make_table, how, nodes, leaders):
-    table = make_table(leaders)
+    table = make_table(leaders, has_net=how == "cut off")
     during, after = table.prepare(SASL, LOOKUP), table.prepare(SASL, LOOKUP)
     interrupt(table.cluster, how, nodes, etcd=True)
     table.wait_silent(nodes)
@@ -129,6 +145,9 @@ def test_etcd_and_nodes_fail(make_table, how, nodes, leaders):
     table.check(dict.fromkeys(KINDS, (REFUSED, 0)), during)
     if how == "down":
         table.cluster.ops("start", "--etcd", 1)  # A node does not start without it.
+    elif how == "cut off":
+        assert table.site.admin.request("GET", "/serving")[0] == 503
+        table.cluster.net.mend()
     table.cluster.heal()
     table.check(served_within(0), after)
 
@@ -142,11 +161,57 @@ def test_etcd_fails(make_table, how):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("how", ["paused", "down"])
+@pytest.mark.parametrize("how", ["paused", "down", "cut off"])
 def test_one_node_fails(make_table, how):
-    table = make_table()
+    table = make_table(has_net=how == "cut off")
     interrupt(table.cluster, how, [3])
     table.check(served_within(2))
+
+
+@pytest.mark.slow
+def test_one_node_stops_cleanly(make_table):
+    table = make_table()
+    table.cluster.signal(3, signal.SIGTERM)
+    table.check(served_within(1))
+
+
+@pytest.mark.slow
+def test_the_link_between_the_other_nodes_fails(make_table):
+    table = make_table(has_net=True)
+    table.cluster.net.cut(["node2"], ["node3"])
+    table.check(served_within(2))
+
+
+@pytest.mark.slow
+def test_the_link_to_the_leader_fails(make_table):
+    """The leader usually removes the asked node (R4), but a takeover may precede that (R5)."""
+    table = make_table([3], has_net=True)
+    after = table.prepare(*KINDS)
+    table.cluster.net.cut(["node%d" % ASKED], ["node3"])
+    table.check(READS_MAY_RESUME | {CHANGE: (EITHER, 40)})
+    table.cluster.ops("stop", "--node", 3)
+    table.check(served_within(2), after)
+
+
+@pytest.mark.slow
+def test_one_node_cannot_reach_etcd(make_table):
+    table = make_table(has_net=True)
+    in_failover = table.prepare(*KINDS)
+    table.cluster.net.cut(["node%d" % ASKED], ["etcd1"])
+    table.check(served_within(0))
+    table.cluster.kill(3)
+    table.check(served_within(3), in_failover)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("hours", [23, -23], ids=["forward", "back"])
+def test_the_clock_jumps(make_table, tmp_path, hours):
+    clock = Clock(tmp_path)
+    table = make_table(asked_env=clock.env)
+    clock.set_ahead(hours / 24)
+    date = email.utils.parsedate_to_datetime(table.site.admin.request("GET", "/healthz")[2]["Date"])
+    assert round((date.timestamp() - time.time()) / 3600) == hours
+    table.check(served_within(0))
 
 
 @pytest.mark.slow
@@ -198,3 +263,24 @@ def test_the_object_store_hangs(make_table, tmp_path):
         wait_packed(table.site.admin, [MAIL] * table.site.mails)
         store.fail("stall")
         table.check(served_within(0) | {BODY: (REFUSED, 10)})
+
+
+# The rows of the manual's table, and the tests of each or the reason why it has none.
+CASES = {
+    "A node crashes or freezes": [test_one_node_fails],
+    "The link between two nodes fails": [test_the_link_between_the_other_nodes_fails,
+                                         test_the_link_to_the_leader_fails],
+    "A node stops cleanly": [test_one_node_stops_cleanly],
+    "The network splits": [test_one_node_fails, test_etcd_and_nodes_fail],
+    "Two of three machines fail": [test_etcd_and_nodes_fail],
+    "All nodes crash": "No listener is left to answer.",
+    "etcd is down": [test_etcd_fails, test_etcd_and_nodes_fail],
+    "One node cannot reach etcd": [test_one_node_cannot_reach_etcd],
+    "A disk hangs": [test_disks_hang],
+    "The clock jumps": [test_the_clock_jumps]}
+
+
+def test_every_outage_in_the_manual_has_a_case():
+    with open(os.path.join(ROOT, "docs/troubleshooting.md")) as f:
+        section = f.read().partition("\n## What clients notice\n")[2].partition("\n## ")[0]
+    assert set(re.findall(r"^\| (.+?) \|", section, re.M)[1:]) == set(CASES)

@@ -1,13 +1,14 @@
 """outage_site.py: a cluster whose first node has every listener, for the table of outages."""
 import base64
+import contextlib
 import json
 import os
 import random
 
 from lib import clusters, imapc
 from lib.http_users import Service
+from lib.machines import network_of
 from lib.ports import free_ports
-from lib.server import Admin
 
 ASKED = 1  # the node to which all clients connect
 HOST = "127.0.0.1"
@@ -18,9 +19,10 @@ MAIL = b"From: ann@example.net\r\nSubject: Tides\r\n\r\n" + base64.encodebytes(
 
 class Site:
     """`ports` maps the options in `listeners` to their ports. With `has_userdb`, an external
-    service checks all passwords. The other arguments are those of Cluster."""
+    service checks all passwords. `asked_env` has more variables for the node ASKED. The other
+    arguments are those of Cluster."""
 
-    def __init__(self, listeners, has_userdb=False, **options):
+    def __init__(self, listeners, has_userdb=False, asked_env=(), **options):
         self.users = Service() if has_userdb else None
         self.ports = dict(zip(listeners, free_ports(len(listeners))))
         self.names = self.mails = 0
@@ -30,9 +32,10 @@ class Site:
                                for option in ("imap.listen", "imaps.listen", "lmtp.listen",
                                               "admin.listen")})
             self.configure()
+            self.cluster.env.update(asked_env)
             self.cluster.ops("restart", "--node", ASKED)
             self.cluster.wait_spread()
-            self.admin = Admin(HOST, self.ports["admin.listen"])
+            self.admin = self.cluster.admin(ASKED)
             self.admin.checked("POST", "/domains", {"name": DOMAIN})
             self.standby_key = bytes.fromhex(self.admin.checked("POST", "/standby")["key"])
             with open(os.path.join(self.cluster.data(ASKED), "admin-token")) as f:
@@ -49,12 +52,21 @@ class Site:
         for option, port in self.ports.items():
             section, _, key = option.partition(".")
             sections.setdefault(section, {})[key] = "%s:%d" % (HOST, port)
+        if self.cluster.net:  # ops/cluster connects from outside the node's namespace.
+            sections["admin"]["listen"] = "0.0.0.0:%d" % self.ports["admin.listen"]
         path = os.path.join(self.cluster.dir, "node%d" % ASKED, "tidemarkd.yaml")
         with open(path) as f:
             lines = [line for line in f if line.partition(":")[0] not in sections]
         with open(path, "w") as f:
             f.writelines(lines + ["%s: %s\n" % (name, json.dumps(section))
                                   for name, section in sections.items()])
+
+    def on_loopback(self):
+        """In this context, and in threads that start in it, HOST is the loopback address of the
+        node ASKED. Several listeners accept no other clients."""
+        if not self.cluster.net:
+            return contextlib.nullcontext()
+        return network_of(self.cluster.nodes[ASKED]["pid"])
 
     def account(self, leader):
         """Returns a new account without mail, in a partition that this node leads."""
