@@ -28,6 +28,7 @@ SENT = OURS + "sieve/sent"  # by Sieve scripts, lately; the server alone sets it
 JMAP = OURS + "jmap/"
 SENDING = "/shared/vendor/tidemark/sending/"  # likewise: as whom, what, and how much
 MADE = "Restored "  # so begin the folders that a restore makes
+UNSHARED = MADE + "folder (temporary)"  # has no parent, so it inherits no rights
 # How Tidemark answers what known() asks. There may be a million of them.
 KNOWN = re.compile(rb'\d+ FETCH \(UID (\d+) FLAGS \(([^()]*)\) MODSEQ \(\d+\) '
                    rb'INTERNALDATE "([^"]*)" RFC822.SIZE (\d+) EMAILID \((\w+)\)\)')
@@ -142,12 +143,23 @@ def annotations_of(account: Tidemark, name: str) -> dict[str, bytes]:
     return found
 
 
+def guests_of(account: Tidemark, name: str) -> dict[str, str]:
+    """Returns the folder's ACL without its owner."""
+    found: dict[str, str] = {}
+    for answer in account.imap.ask(b"GETACL " + wire_name(name)):
+        if answer.startswith(b"ACL "):
+            values = [text_of(v) for v in parse(answer)[2:]]
+            found.update(zip(values[2::2], values[3::2]))  # The owner is the first.
+    return found
+
+
 class Back:
     """From one account, as it was, into one that is in use."""
 
     def __init__(self, then: Tidemark, now: Tidemark, result: Result, progress: Progress,
                  may_grant: Callable[[str, str], bool] = lambda folder, identifier: True) -> None:
-        """`may_grant` decides whether an identifier gets its rights to a recreated folder."""
+        """`may_grant` decides whether an identifier gets its rights to a recreated folder.
+        Denials always return."""
         self.then, self.now, self.result, self.progress = then, now, result, progress
         self.may_grant = may_grant
         self.texts: dict[str, bytes] = {}  # of what was put back: see read_texts()
@@ -155,11 +167,23 @@ class Back:
         self.twins: set[tuple[str, int]] = set()   # the folders and UIDs of those that got no copy
         self.there, self.here = then.mailboxes(), now.mailboxes()
 
+    def create_unshared(self, name: str) -> None:
+        """CREATE copies the parent's ACL, and RENAME does not. Removing the inherited entries
+        afterward would leave them in place if the command is interrupted."""
+        if not any(name.startswith(above + "/") and guests_of(self.now, above)
+                   for above in self.here):
+            self.now.create(name)
+            return
+        if UNSHARED in self.here and not self.here[UNSHARED].state.messages:
+            self.now.delete(UNSHARED)  # from an interrupted run
+        self.now.create(UNSHARED)
+        self.now.rename(UNSHARED, name)
+
     def make(self, source: Target, name: str) -> None:
         """A folder that is gone comes back with what it was for, if nothing else is that now."""
         if name in self.here:
             return
-        self.now.imap.ask(b"CREATE " + wire_name(name))
+        self.create_unshared(name)
         use = source.special_use
         if name == source.name and use and all(b.special_use != use for b in self.here.values()):
             self.now.use(name, use)
@@ -169,11 +193,14 @@ class Back:
         self.now.subscribe(name, True)
         self.here = self.now.mailboxes()
 
-    def change(self, command: bytes, what: str) -> None:
+    def change(self, command: bytes, what: str) -> bool:
+        """Returns False after a refusal, which it records as a problem."""
         try:
             self.now.imap.ask(command)
         except Refused as e:
             self.result.problems.append("%s: %s" % (what, e.text))
+            return False
+        return True
 
     def annotations(self, name: str) -> None:
         """Those that are missing now; of the account itself, if there is no name."""
@@ -189,13 +216,19 @@ class Back:
                             "%s: cannot restore the annotation %s" % (name or "account", entry))
 
     def rights(self, name: str) -> None:
-        """What others might do with a folder."""
-        for answer in self.then.imap.ask(b"GETACL " + wire_name(name)):
-            values = [text_of(v) for v in parse(answer)[2:]] if answer[:4] == b"ACL " else []
-            for who, rights in zip(values[::2], values[1::2]):
-                if name_key(who) != name_key(self.result.account) and self.may_grant(name, who):
-                    self.change(b"SETACL %s %s %s" % (wire_name(name), quote(who), quote(rights)),
-                                "%s: cannot restore the access rights of %s" % (name, who))
+        """Restores the folder's ACL. It grants nothing until all denials are in place."""
+        guests = guests_of(self.then, name)
+        for who in sorted(guests, key=lambda who: not who.startswith("-")):
+            is_denial = who.startswith("-")
+            if name_key(who.removeprefix("-")) == name_key(self.now.account) or not (
+                    is_denial or self.may_grant(name, who)):
+                continue
+            is_set = self.change(
+                b"SETACL %s %s %s" % (wire_name(name), quote(who), quote(guests[who])),
+                "%s: cannot restore the access rights of %s%s"
+                % (name, who, ", so the folder is not shared" * is_denial))
+            if is_denial and not is_set:
+                return
 
     def folder(self, name: str, into: str, flags: bool, messages: bool) -> None:
         """With `messages`, what was in it and is not in `into` is put there; with `flags` the

@@ -91,7 +91,7 @@ class Reviving:
 
     def may_grant(self, folder: str, identifier: str) -> bool:
         """Returns False for the name of a deleted account that another account has reused."""
-        if (identifier == "anyone" or identifier.startswith(("$", "-"))
+        if (identifier == "anyone" or identifier.startswith("$")
                 or not is_name_reused(self.here.admin, *self.backup, identifier)):
             return True
         say("%s: not sharing %s with %s, because the rights belonged to an earlier account with "

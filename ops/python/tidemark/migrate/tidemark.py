@@ -67,7 +67,7 @@ def store_flags(uids: list[int], entry: Entry) -> str:
 
 class Tidemark:
     def __init__(self, imap: Imap, account: str, secret: str) -> None:
-        self.imap = imap
+        self.imap, self.account = imap, account
         message = base64.b64encode(("%s\0%s" % (account, secret)).encode()).decode()
         imap.ask("AUTHENTICATE %s %s" % (MECHANISM, message))
         imap.learn()

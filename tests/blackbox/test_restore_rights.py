@@ -1,0 +1,123 @@
+"""A folder that a command recreates never grants more than it did, whatever its parent grants."""
+import shutil
+from contextlib import closing
+from types import SimpleNamespace
+
+import pytest
+
+from lib import imapc
+from lib.backups import Place, append, mails, next_second, rescue
+from tidemark.backup.back import Back
+from tidemark.backup.session import Server
+from tidemark.imap import Imap, Refused
+from tidemark.migrate.mail import Result
+
+pytestmark = pytest.mark.tidemark_only
+
+PRIVATE = ("Work/Denied", "Work/Removed", "Work/Removed/2026")
+
+
+@pytest.fixture
+def site():
+    p = Place(extra="partitions: 2\n")
+    p.server.admin.add("ann", "secret")
+    p.server.admin.checked("PUT", "/accounts/ann/groups", {"groups": ["staff"]})
+    yield p
+    p.server.remove()
+
+
+def furnish(c):
+    for command in ("CREATE Work", "SETACL Work ann lr", "CREATE Work/Open", "CREATE Work/Denied",
+                    "SETACL Work/Denied $staff lr", "SETACL Work/Denied -ann lr",
+                    "CREATE Work/Removed", "DELETEACL Work/Removed ann",
+                    "CREATE Work/Removed/2026"):
+        c.okay(command)
+    for folder in "Work/Open", *PRIVATE:
+        append(c, [folder], folder)
+
+
+def readable(site, *folders):
+    with imapc.Client(site.server.host, site.server.ports["imap"]) as c:
+        c.login("ann", "secret")
+        return [f for f in folders if c.cmd('EXAMINE "Other Users/joe/%s"' % f).status == "OK"]
+
+
+def connect(site):
+    ports = site.server.ports
+    return Server(SimpleNamespace(admin="127.0.0.1:%d" % ports["admin"], token=None,
+                                  server="127.0.0.1:%d" % ports["imap"], insecure=True))
+
+
+@pytest.mark.parametrize("command", ["rescue", pytest.param("restore", marks=pytest.mark.ci),
+                                     pytest.param("undelete", marks=pytest.mark.ci)])
+def test_a_recreated_folder_inherits_no_rights(site, tmp_path, command):
+    furnish(site.client())
+    if command == "rescue":
+        site.server.stop()
+        shutil.copytree(site.server.data, tmp_path / "old",
+                        ignore=shutil.ignore_patterns("reserve"))
+        site.server.start()
+    else:
+        site.ops("backup")
+        next_second()
+    c = site.client()
+    for folder in "Work/Open", *reversed(PRIVATE):
+        c.okay("DELETE " + folder)
+    if command == "rescue":
+        rescue(site.server, tmp_path / "old", "--work", tmp_path)
+    else:
+        site.ops(command, "joe", *["--into"] * (command == "restore"))
+    assert [list(mails(c, folder)[0]) for folder in PRIVATE] == [[folder] for folder in PRIVATE]
+    assert readable(site, "Work/Open", *PRIVATE) == ["Work/Open"] * (command != "rescue")
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("fault", ["interruption", "refused denial"])
+def test_a_folder_stays_private_if_a_step_fails(site, monkeypatch, fault):
+    """The account `old` stands in for the backup."""
+    site.server.admin.add("old", "secret")
+    with imapc.Client(site.server.host, site.server.ports["imap"]) as c:
+        c.login("old", "secret")
+        furnish(c)
+    c = site.client()
+    for command in "CREATE Work/Removed/2026", "CREATE Work/Open", "SETACL Work/Open ann lr":
+        c.okay(command)
+    ask, seen, result = Imap.ask, set(), Result("old")
+
+    def ask_and_fail(self, request):
+        text = request if isinstance(request, str) else request.decode()
+        if fault == "refused denial" and text.startswith("SETACL") and "-ann" in text:
+            raise Refused(text, "[LIMIT] No")
+        answer = ask(self, request)
+        if fault == "interruption" and text not in seen and text.startswith(
+                ("CREATE", "RENAME", "SETACL")):
+            seen.add(text)
+            raise InterruptedError
+        return answer
+
+    monkeypatch.setattr(Imap, "ask", ask_and_fail)
+    server = connect(site)
+    for folder in "Work", *PRIVATE:
+        while True:
+            with closing(server.account("old")) as then, closing(server.account("joe")) as now:
+                try:
+                    Back(then, now, result, lambda _: None).folder(folder, folder, False, True)
+                    break
+                except InterruptedError:
+                    pass
+        if folder == "Work":
+            c.okay("SETACL Work ann lr")
+    assert all(mails(c, folder)[1] == 1 for folder in PRIVATE) and not readable(site, *PRIVATE)
+    assert bool(result.problems) == (fault == "refused denial")
+    assert "Restored" not in repr(c.okay('LIST "" *').untagged)
+
+
+@pytest.mark.ci
+def test_the_next_holder_of_the_owners_name_gets_no_rights(site):
+    admin = site.server.admin
+    admin.checked("POST", "/accounts/ann/rename", {"name": "anna"})
+    with closing(connect(site).account("joe")) as then:
+        then.create("Work")
+        with closing(connect(site).account("anna")) as now:
+            Back(then, now, Result("anna"), lambda _: None).folder("Work", "Work", False, True)
+    assert site.client().cmd('EXAMINE "Other Users/anna/Work"').status == "NO"
