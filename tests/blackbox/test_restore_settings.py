@@ -455,3 +455,22 @@ def test_the_next_owner_of_a_domain_gets_nothing(shop):
         assert shop.server.admin.request("PUT", DOMAIN + page, {"content": row})[0] == 409
     assert "cannot restore the role" in shop.ops("restore", ANN, "--into")[0]
     assert shop.ask("GET", PAGE)["role"] == "user"
+
+
+@pytest.mark.parametrize("is_added_again", [True, pytest.param(False, marks=pytest.mark.ci)])
+def test_an_account_regains_no_address_in_its_own_lost_domain(shop, is_added_again):
+    shop.server.admin.add(OLD, "secret")
+    shop.ask("POST", "/accounts/%s/rename" % OLD, {"name": ANN})
+    shop.ask("POST", "/aliases", {"name": INFO, "targets": [ANN]})
+    shop.ask("PUT", PAGE + "/addresses", {"addresses": ["sales@" + SHOP, "ann@far.example"]})
+    shop.ops("backup")
+    delete_domain(shop)
+    if is_added_again:
+        let_time_pass(1.1, "a domain is identified by the second of its creation")
+        shop.ask("POST", "/domains", {"name": SHOP})
+    said, _ = shop.ops("restore", ANN, "--into")
+    assert shop.ask("GET", PAGE + "/addresses")["addresses"] == ["ann@far.example"]
+    for page in "/aliases/" + INFO, "/accounts/" + OLD:
+        assert shop.server.admin.request("GET", page)[0] == 404
+    assert ("can read" in said.partition("recreated the account")[0]) == is_added_again
+    as_user(shop, ANN, "SELECT INBOX")

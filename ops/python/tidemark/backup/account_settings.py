@@ -53,6 +53,15 @@ def create_closed(r: Recreation, account: SavedAccount) -> None:
         r.admin.ask("PUT", page_of(account.name, "/quota"), quota)
 
 
+def warn_of_new_domain(r: Recreation, account: SavedAccount) -> None:
+    """Only the operator knows whether the domain was added again for the same customer."""
+    domain = domain_of(account.name)
+    if r.is_domain_lost(domain) and r.find(domain_page(domain)):
+        say("warning: the domain %s was added again after the backup, and its administrators can "
+            "read the mail of %s. If it belongs to another customer now, interrupt this command "
+            "and delete the account" % (domain, account.name))
+
+
 def begin(r: Recreation, account: SavedAccount) -> None:
     now, lineage = r.find(page_of(account.name)), account.identity.lineage()
     domain = domain_of(account.name)
@@ -63,6 +72,8 @@ def begin(r: Recreation, account: SavedAccount) -> None:
     if now is None and is_in_domain and r.find("/aliases/" + path_part(account.name)):
         r.omit("the account " + account.name, "an alias has its name")
         return
+    if now is None or unfinished_origin(now) == lineage:
+        warn_of_new_domain(r, account)
     if now is None:
         create_closed(r, account)
     elif not unfinished_origin(now):

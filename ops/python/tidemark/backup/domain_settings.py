@@ -20,8 +20,9 @@ def begin(r: Recreation, name: str) -> None:
     if now and now["state"] == "deleting":
         raise Trouble("the domain %s is still being deleted; try again later" % name)
     if now and now["created"] != row["created"]:
-        raise Trouble("the domain %s was added again after the backup, perhaps for another "
-                      "customer; delete it first, or restore its accounts by name" % name)
+        raise Trouble("the domain %s was added again after the backup. If it belongs to the same "
+                      "customer, restore its accounts by name. Otherwise, its new owner could read "
+                      "their mail, so restore the backup to a separate server with --to" % name)
     if now and not now.get("restoring"):
         say("the domain %s exists, and keeps its current settings" % name)
         return

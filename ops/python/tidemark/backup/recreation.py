@@ -72,9 +72,8 @@ class Recreation:
             self.find(domain_page(name)) or {}).get("created") != then["created"]
 
     def may_use(self, account: SavedAccount, address: str, what: str) -> bool:
-        """Reports an address in another domain that is lost, and returns False for it."""
-        domain = domain_of(address)
-        if domain == domain_of(account.name) or not self.is_domain_lost(domain):
+        """Reports an address in a domain that is lost, and returns False for it."""
+        if not self.is_domain_lost(domain_of(address)):
             return True
         self.omit("the %s %s of %s" % (what, address, account.name), "its domain was deleted")
         return False
