@@ -1,4 +1,5 @@
 """Neither the server nor the backup tools mistake an empty directory for the installation."""
+import dataclasses
 import json
 import os
 import shutil
@@ -199,6 +200,53 @@ def test_superseded_backups_are_deleted_without_force(place):
     with Share(os.path.join(place.vault, old)).locked(False):
         assert "in use" in place.ops("backup", "--forget", old, code=1)[0]
     place.ops("backup", "--forget", old)
+
+
+def back_up_later(place):
+    """Returns the result of a backup that is newer than all others."""
+    now = int(time.time())
+    wait_until(lambda: time.time() > now + 2)
+    return place.ops("backup")[1]
+
+
+def test_a_deleted_account_returns_from_a_replaced_node_only_with_a_time(place):
+    server = place.server
+    server.admin.add("ann", "secret")
+    old = place.ops("backup")[1]["share"]
+    lose_disk(server)
+    place.ops("restore", "--to", server.data)
+    node = Path(server.data, "node")  # The restore of a cluster changes the id in this way.
+    node.write_text(node.read_text().replace(old[-8:], "0" * 8))
+    server.start()
+    server.admin.checked("PUT", "/accounts/joe/access", {"blocked": "Spam"})
+    for name in "joe", "ann":
+        server.admin.delete(name)
+    back_up_later(place)
+    server.admin.add("ann", "another user")
+    for name in "ann", "joe":
+        said, _ = place.ops("restore", name, "--into", code=1)
+        assert os.path.join(place.vault, old) in said
+    assert [row["name"] for row in server.admin.list()] == ["ann"]
+    said, result = place.ops("restore", "joe", "--into", "--at", said.split('"')[-2])
+    assert result["added"] == 1
+    server.admin.delete("joe")
+    back_up_later(place)
+    assert old in place.ops("restore", "joe", "--into", "--at", "0s")[0]
+
+
+@pytest.mark.ci
+def test_the_accounts_of_a_lost_server_return_for_a_week_without_a_time(place):
+    server = place.server
+    old = place.ops("backup")[1]["share"]
+    lose_disk(server)
+    assert run_once(server, "--forget-installation").returncode == 0
+    server.start()
+    share = Share(os.path.join(place.vault, back_up_later(place)["share"]))
+    assert place.ops("restore", "joe", "--into")[1]["added"] == 1
+    server.admin.delete("joe")
+    run = share.run(share.times()[-1])
+    share.add(dataclasses.replace(run, time=run.time + 8 * 86400))
+    assert old in place.ops("restore", "joe", "--into", code=1)[0]
 
 
 @pytest.mark.ci

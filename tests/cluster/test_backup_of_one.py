@@ -154,3 +154,20 @@ def test_nodes_that_have_only_a_part(make_cluster, tmp_path):
         assert r.returncode != 0 and "to combine the backups of several nodes" in r.stdout
     finally:
         alone.remove()
+
+
+@pytest.mark.slow
+def test_a_deleted_account_does_not_return_from_a_removed_node(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=3)
+    cluster.wait_spread()
+    vault, a = tmp_path / "backup", cluster.account(owner=1)
+    old = ops(cluster, 2, "backup", "--to", vault)["share"]
+    cluster.kill(2)
+    cluster.ops("remove", "--node", 2, "--lost")
+    cluster.admin(1).delete(a.name)
+    ops(cluster, 1, "backup", "--to", vault)
+    command = "restore", a.name, "--into", "--from", vault, "--server", cluster.nodes[1]["imap"]
+    said = ops(cluster, 1, *command, code=1)
+    assert str(vault / old) in said
+    ops(cluster, 1, *command, "--at", said.split('"')[-2])
+    cluster.connect(1, a)

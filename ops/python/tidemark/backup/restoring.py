@@ -18,6 +18,7 @@ from tidemark.backup.deleted_mail import restore_deleted_mail
 from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, await_identity, identity_of, name_in_backup
+from tidemark.backup.outdated import Outdated
 from tidemark.backup.positions import Runs, partitions_behind
 from tidemark.backup.recreating import recreate
 from tidemark.backup.saved import Selection, saved_settings
@@ -38,6 +39,8 @@ from tidemark.progress import Progress
 
 
 class Restoring:
+    outdated: Outdated  # among the runs that run() has selected
+
     def __init__(self, options: argparse.Namespace, moment: float) -> None:
         self.options, self.moment = options, moment
         self.vaults, self.here = Vaults(options.source), Server(options)
@@ -48,6 +51,7 @@ class Restoring:
         self.recreated: set[str] = set()  # by name_key()
         self.identities: dict[str, Identity] = {}  # of the renamed accounts
         self.not_restored: list[str] = []
+        self.skipped: dict[str, tuple[int, Share]] = {}  # by account: an outdated run that has it
 
     def folders(self, names: Iterable[str], at: int) -> list[str]:
         """Those that are asked for; a * stands for anything."""
@@ -126,7 +130,8 @@ class Restoring:
     def recreate(self, runs: list[tuple[int, Share]], selection: Selection) -> list[str]:
         """Returns the accounts whose mail is to be restored."""
         names = []
-        for saved in saved_settings(self.options.program, runs, self.moment, selection):
+        for saved in saved_settings(self.options.program, runs, self.moment, selection,
+                                    self.outdated):
             done = recreate(self.here, saved)
             self.recreated.update(name_key(account.name) for account in done.closed)
             self.not_restored += done.omissions
@@ -170,6 +175,11 @@ class Restoring:
                     postponed.append(name)
                     continue
                 current = identity_of(self.here.admin, name)
+                if (not self.options.at and not earlier.is_same(current)
+                        and earlier.id is not None and self.outdated.has(share, earlier.id[0])):
+                    self.skipped.setdefault(name, (at, share))
+                    postponed.append(name)
+                    continue
                 self.warn_if_earlier(earlier, current, name)
                 self.warn_if_recreated(earlier, name)
                 then, now = there.account(called[name]), self.here.account(name)
@@ -201,6 +211,7 @@ class Restoring:
         if self.options.at and all(s.times()[-1] < self.moment for s in self.vaults.shares()):
             catch_up(self.vaults.all[0], self.here.admin)
         runs = newest_before(self.vaults, self.moment)
+        self.outdated = Outdated(self.here.admin, runs, bool(self.options.at))
         existing = {row["name"]: row for row in self.here.admin.get("/accounts")["accounts"]}
         gone = [name for name in wanted if not self.is_open(name, existing)]
         if gone and (not self.options.into or self.options.folder):
@@ -219,6 +230,8 @@ class Restoring:
             for at, share in runs:
                 if wanted:
                     wanted = self.from_run(at, share, wanted, is_whole, others)
+        if wanted and wanted[0] in self.skipped:
+            self.outdated.admit(wanted[0], *self.skipped[wanted[0]])
         if wanted:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"

@@ -14,6 +14,7 @@ from tidemark.admin import Json
 from tidemark.backup.back import SENDING
 from tidemark.backup.choose import near
 from tidemark.backup.identity import Identity
+from tidemark.backup.outdated import Outdated
 from tidemark.backup.positions import partitions_behind
 from tidemark.backup.private_server import configured, die_with_parent
 from tidemark.backup.unpack import Wanted, as_if_alone, unpacked
@@ -64,6 +65,7 @@ class Partition:
     position: list[int]
     accounts: list[SavedAccount] = field(default_factory=list)
     rows: dict[str, Json] = field(default_factory=dict)
+    is_outdated: bool = False
 
 
 class Saved:
@@ -124,30 +126,55 @@ def read_partitions(program: str, wanted: Wanted, selection: Selection) -> list[
 
 
 def saved_settings(program: str, runs: list[tuple[int, Share]], moment: float,
-                   selection: Selection) -> list[Saved]:
+                   selection: Selection, outdated: Outdated | None = None) -> list[Saved]:
     """Finds each account and domain in the newest run that has it. If that run lacks partitions or
-    their latest states, the other nodes' runs supply them."""
+    their latest states, the other nodes' runs supply them. Outdated runs are the last resort."""
     sources = [Wanted(share, share.run(at), moment) for at, share in runs]
-    read = functools.cache(lambda i: read_partitions(program, sources[i], selection))
     left, found = Selection(set(selection.accounts), set(selection.domains)), []
     seen: set[str] = set()
 
-    def has_wanted(partition: Partition) -> bool:
-        part = Saved([partition], left)
-        return bool(part.selected or part.domains)
+    @functools.cache
+    def read(i: int) -> list[Partition]:
+        partitions = read_partitions(program, sources[i], selection)
+        for number, partition in enumerate(partitions):
+            partition.is_outdated = outdated is not None and outdated.has(runs[i][1], number)
+        return partitions
 
-    for i, source in enumerate(sources):
-        needs_others = source.run.missing or partitions_behind(source, runs)
-        copies = [read(i)] + [read(k) for k, other in enumerate(sources)
-                              if needs_others and other.run.cluster == source.run.cluster]
-        saved = Saved([max(same, key=lambda p: (has_wanted(p), p.position))
-                       for same in zip(*copies)], left)
-        if saved.selected or saved.domains:
-            found.append(saved)
-        seen.update(a.name for a in saved.accounts.values())
-        left.accounts -= {name_key(a.name) for a in saved.selected}
-        left.domains -= saved.domains.keys()
-        if not left.accounts and not left.domains:
+    def wanted_in(partition: Partition) -> list[str]:
+        part = Saved([partition], left)
+        return [*part.domains, *(account.name for account in part.selected)]
+
+    def search(may_be_outdated: bool) -> bool:
+        """Returns whether nothing is left to find."""
+        def is_usable(partition: Partition) -> bool:
+            return may_be_outdated or not partition.is_outdated
+
+        for i, source in enumerate(sources):
+            needs_others = source.run.missing or partitions_behind(source, runs)
+            copies = [read(i)] + [read(k) for k, other in enumerate(sources)
+                                  if needs_others and other.run.cluster == source.run.cluster]
+            chosen = [max(same, key=lambda p: (is_usable(p) and bool(wanted_in(p)), p.position))
+                      for same in zip(*copies)]
+            if any(not is_usable(p) and wanted_in(p) for p in chosen):
+                continue
+            saved = Saved(chosen, left)
+            if saved.selected or saved.domains:
+                found.append(saved)
+            seen.update(a.name for a in saved.accounts.values())
+            left.accounts -= {name_key(a.name) for a in saved.selected}
+            left.domains -= saved.domains.keys()
+            if not left.accounts and not left.domains:
+                return True
+        return False
+
+    if search(False):
+        return found
+    if outdated is not None:
+        only_there = {name: run for i, run in reversed(list(enumerate(runs)))
+                      for p in read(i) if p.is_outdated for name in wanted_in(p)}
+        for name, run in only_there.items():
+            outdated.admit(name, *run)
+        if only_there and search(True):
             return found
     kind, name = ("domain", min(left.domains)) if left.domains else ("account", min(left.accounts))
     raise Trouble("there was no %s %s at %s; accounts at that time include: %s. If the %s was "
