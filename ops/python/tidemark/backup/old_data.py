@@ -15,7 +15,7 @@ from tidemark.backup.session import Server
 from tidemark.backup.unpack import ROOM_BYTES, UNCHANGED, claimed, remove_unclaimed
 from tidemark.backup.words import size_text
 from tidemark.machine import data_says
-from tidemark.messages import Trouble
+from tidemark.messages import Trouble, say
 from tidemark.migrate.admin import Admin
 from tidemark.progress import Progress
 
@@ -97,6 +97,7 @@ def opened(program: str, data: str, work: str, live: Admin, *options: str) -> It
     server, which knows where the object stores are now. `options` are those of tidemarkd."""
     remove_unclaimed(work, TEMPORARY)
     with locked(data), claimed(tempfile.mkdtemp(prefix=TEMPORARY, dir=work)) as copy:
+        say("its temporary copy is in %s; if this command is killed, delete that" % copy)
         copy_data(data, copy)
         cold = cold_section(stores_of_directory(copy), data_says(copy, "cluster"), live)
         offline(program, copy, "--restored", "--whole")
