@@ -253,7 +253,7 @@ def test_the_accounts_of_a_lost_server_return_for_a_week_without_a_time(place):
 def test_an_old_site_that_still_makes_backups_does_not_displace_the_new_one(place):
     server, standby = place.server, Site()
     link = Link(lambda: standby_port(server.logs))
-    place.ops("backup")
+    old = place.ops("backup")[1]["share"]
     try:
         standby.join(server.admin, [link]).start().wait_synced()
         standby.stop()
@@ -267,6 +267,9 @@ def test_an_old_site_that_still_makes_backups_does_not_displace_the_new_one(plac
     wait_until(lambda: time.time() > made["time"] + 1)
     place.ops("backup")
     assert "--cluster " + new[-8:] in place.ops("restore", "--to", server.path("to"), code=1)[0]
+    for name in old, new:
+        said, _ = place.ops("restore", "--to", server.path(name), "--cluster", name[-8:])
+        assert ("resume --force" in said) == (name == old)
     assert "is retired" in place.ops("backup", "--forget", new, "--force", code=1)[0]
     server.admin.checked("POST", "/standby/resume", {"force": True})  # as after a promotion
     assert "only copy" in place.ops("backup", "--forget", new, code=1)[0]

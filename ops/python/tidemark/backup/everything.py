@@ -13,7 +13,9 @@ import pwd
 import subprocess
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import takewhile
 
 from tidemark.admin import Json
 from tidemark.backup import checksums, cold_stores
@@ -22,16 +24,19 @@ from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
 from tidemark.backup.positions import may_have_been_cut_off
 from tidemark.backup.private_server import configured, die_with_parent, offline
+from tidemark.backup.saved import settings_in
 from tidemark.backup.unfinished import clear, whole_or_nothing
 from tidemark.backup.unpack import UNCHANGED, Wanted, unpack, unpacked
 from tidemark.backup.vault import Damaged, Run, Share, Vaults
 from tidemark.backup.words import size_text, time_text
+from tidemark.machine import data_says
 from tidemark.messages import Trouble, command_of, say
 from tidemark.progress import Progress
 
 USER = "tidemark"  # the server's, where it is installed
 MARGIN = 1 << 20   # how far the server passes over UIDVALIDITYs after a restore (LOSS_MARGIN)
 COPIES = 3         # of each partition, if the cluster did not say
+SITE_RETIRED = 2   # SitePhase in proto/row.proto
 
 
 # ---- the directory ----
@@ -282,6 +287,16 @@ def verify_cold_mail(program: str, path: str, run: Run) -> PackAudit:
     return packs
 
 
+def is_of_retired_site(program: str, work: str) -> bool:
+    """Reads only the first partition. The row of another cluster is void (StandbyRow)."""
+    with suppress(Trouble):
+        for line in takewhile(lambda line: not line.get("partition"), settings_in(program, work)):
+            if row := line.get("row", {}).get("standby"):
+                return bool(row["phase"] == SITE_RETIRED
+                            and row["cluster"] == data_says(work, "cluster"))
+    return False
+
+
 def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool,
                 cluster: str) -> int:
     parts, path = parts_at(vaults, moment, cluster), os.path.abspath(path)
@@ -299,6 +314,7 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
             merging.all(parts)
         finish(program, work, parts)
         missing, unreadable = read_back(program, work)
+        is_retired = is_of_retired_site(program, work)
         owner, size = owner_of(), size_of(work)
         give(work, owner)
         os.chown(path, *owner)
@@ -308,6 +324,10 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         % (path, time_text(max(reached)),
            " (for some accounts, as of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
+    if is_retired:
+        say("warning: this backup is of a retired site, so the server will refuse logins and defer "
+            "mail. If no other site has taken over, run `%s resume --force` after the start"
+            % command_of("standby"))
     packs = verify_cold_mail(program, path, parts[-1].run)
     problems += packs.problems()
     for problem in problems:
