@@ -6,6 +6,7 @@
 
 void restore_close_account(Tm__AccountRow *row, char *origin)
 {
+	/* This must equal CLOSED in ops/python/tidemark/backup/account_settings.py. */
 	static char reason[] = "This account is being restored";
 
 	row->origin = origin;

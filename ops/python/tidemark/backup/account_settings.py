@@ -13,6 +13,7 @@ from tidemark.messages import Trouble, say
 from tidemark.migrate.admin import page_of
 
 # The reason of the block. An operator may give the same reason, so it marks nothing by itself.
+# It must equal the one in storage/change/evaluate_restore.c.
 CLOSED = "This account is being restored"
 SUBMISSIONS = SENDING + "submission"  # these refer to ids that the restored messages do not have
 

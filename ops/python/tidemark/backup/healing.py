@@ -64,8 +64,8 @@ def chunk_path(account: str, emailid: str, n: int) -> str:
 
 
 class Healing:
-    def __init__(self, program: str, vaults: Vaults, here: Server, account: str) -> None:
-        self.program, self.vaults, self.here, self.account = program, vaults, here, account
+    def __init__(self, program: str, here: Server, account: str) -> None:
+        self.program, self.here, self.account = program, here, account
         self.unreadable: dict[str, Unreadable] = {}  # by EMAILID
         self.healed: Copies = []
         self.tried_packs: set[tuple[str, str]] = set()
@@ -174,9 +174,9 @@ class Healing:
             if any(n["problems"] for n in self.here.admin.get("/cold")["nodes"]):
                 self.here.admin.post("/cold/check", {})
 
-    def heal(self, unreadable: dict[str, Unreadable], moment: float) -> None:
+    def heal(self, vaults: Vaults, unreadable: dict[str, Unreadable], moment: float) -> None:
         self.unreadable = unreadable
-        for share in self.vaults.shares() if unreadable else ():
+        for share in vaults.shares() if unreadable else ():
             try:
                 for wanted, emailids in self.sources(share, moment):
                     try:

@@ -19,7 +19,6 @@ from tidemark.backup.identity import Identity, await_identity, find_identity
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.private_server import DamagedPartitions
 from tidemark.backup.session import Server, Session
-from tidemark.backup.vault import Vaults
 from tidemark.backup.words import counted, number_text
 from tidemark.cli.parser import Given
 from tidemark.imap import Refused
@@ -53,7 +52,7 @@ class Rescue:
         """Heals those of the messages that are unreadable, and returns the problems."""
         folders = {folder: [m for m in some if m.emailid in emailids]
                    for folder, some in present.folders.items()}
-        healing = Healing(self.options.program, Vaults([]), self.here, now.name)
+        healing = Healing(self.options.program, self.here, now.name)
         healing.unreadable = find_unreadable(
             now, folders, self.pack_losses.of_account(self.here.admin, now.name))
         healing.explain(list(healing.unreadable), "the directory has no intact copy either")

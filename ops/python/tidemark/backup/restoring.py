@@ -77,8 +77,8 @@ class Restoring:
         unreadable = find_unreadable(now, folders,
                                      self.pack_losses.of_account(self.here.admin, result.account))
         found = {copy for lost in unreadable.values() for copy in lost.copies}
-        healing = Healing(self.options.program, self.vaults, self.here, result.account)
-        healing.heal(unreadable, self.moment)
+        healing = Healing(self.options.program, self.here, result.account)
+        healing.heal(self.vaults, unreadable, self.moment)
         self.healed += len(healing.healed)
         result.problems += healing.problems()
         return found

@@ -15,8 +15,7 @@ from tidemark.admin import Admin, AdminError
 from tidemark.backup.audit import audit_of
 from tidemark.backup.vault import BAD, Run, Share, Vault, write_text
 from tidemark.backup.words import DAY_SECONDS, time_text
-from tidemark.machine import data_says, read
-from tidemark.machine import write_for_server
+from tidemark.machine import data_says, read, write_for_server
 from tidemark.messages import Trouble, complain, counted, print_json, say
 from tidemark.offsite.restic import Restic, Snapshot
 from tidemark.offsite.series import find_series
