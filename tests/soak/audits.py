@@ -321,6 +321,7 @@ class Audits:
         if not choices:
             return
         (message, place), node = self.rng.choice(choices), self.node()
+        message.is_plain = False  # The recovery folder keeps a copy.
         with sessions.imap(node, place.user) as c:
             c.select(place.folder)
             (uid,) = c.okay("UID SEARCH SUBJECT " + message.token).search()
