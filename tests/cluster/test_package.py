@@ -62,7 +62,7 @@ class Installed(Site):
     """Machines that know nothing of a checkout."""
 
     def __init__(self, count, folder):
-        self.machines = machines.Machines(count, "systemd", [folder])
+        self.machines = machines.Machines(count, "systemd", [folder, ROOT + "/build/etcd"])
         self.clients = []
 
     def sh(self, number, command, fails=False, limit=600.0, env=None):
