@@ -1,5 +1,6 @@
 """A deleted account is erased from the files of all nodes, whichever roles they have had."""
 import os
+import signal
 import threading
 
 import pytest
@@ -9,6 +10,8 @@ from lib.erasure import (Clock, append, bodies, fill_account, find, is_erased, m
                          run_erase)
 from lib.server import binary
 from lib.waiting import wait_until
+
+WRITTEN = "tidemark_erasure_written_bytes_total"
 
 
 def found_on(cluster, nodes, markers):
@@ -62,25 +65,25 @@ def test_a_snapshot_brings_no_words_of_an_erased_account(make_cluster):
         return cluster.admin(4).checked("GET", path)["nodes"][node - 1]["done"]
 
     def wait_everywhere(metric, least):
-        wait_until(lambda: all(cluster.admin(n).metrics()[metric] >= least for n in (1, 2, 3)),
+        wait_until(lambda: all(cluster.admin(n).metrics()[metric] >= least(n) for n in (1, 2, 3)),
                    step=0.2)
     cluster = make_cluster(4, partitions=1)
     joe, markers = cluster.account(), {"body": marker()}
     append(cluster.connect(1, joe), message(markers["body"]))
     append(cluster.connect(1, cluster.account()), message("ann", 900000))
-    wait_everywhere("tidemark_search_index_messages", 2)
+    wait_everywhere("tidemark_search_index_messages", lambda _: 2)
     path = request_erasure(cluster, 4, cluster.account().name)  # Its passes truncate the log.
     wait_until(lambda: all(map(is_done, cluster.ids())), step=0.2)
 
+    written = {n: cluster.admin(n).metrics()[WRITTEN] for n in (1, 2, 3)}
     for node in 1, 2, 3:
         with open("%s/node%d/tidemarkd.yaml" % (cluster.dir, node), "a") as f:
             f.write("erasure: {rate: 1K}\n")
-        cluster.kill(node)
-        cluster.start(node)
-        cluster.wait_healthy()
+        cluster.signal(node, signal.SIGHUP)
+    wait_until(lambda: all('msg="reloaded"' in cluster.log(n) for n in (1, 2, 3)))
     path = request_erasure(cluster, 4, cluster.account().name)
     wait_until(lambda: is_done(4), step=0.2)
-    wait_everywhere("tidemark_erasure_written_bytes_total", 200000)
+    wait_everywhere(WRITTEN, lambda n: written[n] + 200000)
 
     path = request_erasure(cluster, 4, joe.name)
     wait_until(lambda: is_done(4), step=0.2)
