@@ -210,6 +210,7 @@ class Postfix(Mta):
             contents(self.root + "/usr/share/postfix/master.cf.dist")
             + printed("postfix", "--master", "--config", config),
             (r"^(pickup .*) 60 ", r"\1 1 "),
+            (r"^(qmgr .*) 300 ", r"\1 1 "),
             *((r"^%s +inet" % name, "127.0.0.1:%d inet" % getattr(self, name))
               for name in ("smtp", "submission", "submissions")), *self.master_edits))
         # Postfix delays its start while main.cf looks as if it were still being written.
@@ -222,7 +223,11 @@ class Postfix(Mta):
                     for _, _, names in os.walk(self.path("spool/" + queue)) for name in names})
 
     def retry(self):
-        """Postfix retries every second."""
+        """Postfix retries deferred messages every second. If a retry finds one still locked, it
+        moves to `incoming` and is postponed for a minute."""
+        for path in glob.glob(self.path("spool/incoming/*")):
+            with contextlib.suppress(FileNotFoundError):
+                os.utime(path)
 
     def requeue(self):
         """Passes the queued messages through the address maps again."""
