@@ -458,7 +458,7 @@ static void on_frame(struct read_call *call, const Tm__ReadFrame *f)
 		send_chunks(c, f->copies);
 	}
 	if (f->end) {
-		/* Without an asker, NO_ACCOUNT is about the source, not about the client's login. */
+		/* Without an asker, NO_ACCOUNT is about the source, not about the client. */
 		bool is_source_gone = f->outcome == TM__OUTCOME__NO_MAILBOX ||
 				      (f->outcome == TM__OUTCOME__NO_ACCOUNT && c->reader != NULL);
 
