@@ -59,8 +59,8 @@ class Outdated:
     def admit(self, name: str, at: int, share: Share) -> None:
         """Is called if only this outdated run has the account or domain. Raises Trouble, unless
         the operator has chosen a time."""
-        text = ("%s is only in %s, whose backup of %s is outdated: it lacks later blocks, "
-                "passwords and erasures" % (name, share.path, time_text(at)))
+        text = ("among each node's last backups, %s is only in %s, whose backup of %s is outdated: "
+                "it lacks later blocks, passwords and erasures" % (name, share.path, time_text(at)))
         if not self.has_time:
             raise Trouble('%s. Specify a time shortly before the deletion with --at, or use that '
                           'backup with --at "%s"' % (text, time_text(at)))
