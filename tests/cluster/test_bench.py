@@ -76,4 +76,6 @@ def test_the_cost_is_divided_among_roles_and_threads(cluster, tmp_path):
         front, leader, follower = (r["roles"][k] for k in ("front end", "leader", "follower"))
         assert front["cpu_us"] + leader["cpu_us"] + 2 * follower["cpu_us"] == \
             pytest.approx(r["cpu_us"])
-        assert leader["bytes"] > follower["bytes"] > 0 and r["threads"]["loop"]["switches"] > 0
+        assert leader["bytes"] > follower["bytes"] > 0
+        # The idle consumption is subtracted, so the sign depends on the machine's other work.
+        assert r["threads"]["loop"]["switches"] != 0
