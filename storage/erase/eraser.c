@@ -358,6 +358,9 @@ static void run_round(struct eraser *e)
 	if ((e->state.is_collected != 0 || checks_bulk) && !run_pass(e))
 		return;
 	update(e);
+	/* Saved first, so that a crash does not reopen a request that was reported as done. */
+	e->state.requests.served = e->state.requests.collected;
+	eraser_save(e, false);
 	pthread_mutex_lock(&e->lock);
 	e->requests.served = e->requests.collected;
 	pthread_mutex_unlock(&e->lock);

@@ -205,6 +205,19 @@ def test_a_pass_is_rate_limited_and_continues_after_a_restart(node, end):
     assert bodies(log_in(node, "ann", create=False)) == [kept]
 
 
+def test_a_crash_does_not_reopen_an_erasure_that_was_reported_as_done(node):
+    def is_done():
+        return node.admin.checked("GET", page)["done"]
+    append(log_in(node, "joe"), message("joe"))
+    node.admin.delete("joe")
+    page = "/erasures/%d" % node.admin.checked("POST", "/accounts/joe/erase", {})["id"]
+    wait_until(is_done)
+    node.kill()
+    node.start()
+    wait_until(is_done)  # A node first compares its rows with its record of erasures.
+    assert node.admin.metrics()["tidemark_erasure_passes_total"] == 0
+
+
 def begin_upload(node, name):
     """Returns the markers, and the connection that keeps the upload open."""
     markers, c = {name: marker()}, log_in(node, name)

@@ -54,8 +54,8 @@ def test_moves_and_restarts_do_not_reopen_an_erasure(make_cluster):
     cluster.kill(2)
     cluster.start(2)
     cluster.wait_healthy()
-    wait_until(lambda: all(n["reached"] for n in undone()), step=0.2)
-    assert not undone()
+    wait_until(lambda: not undone(), step=0.2)  # It first compares its rows with its record.
+    assert cluster.admin(2).metrics()["tidemark_erasure_passes_total"] == 0
 
 
 @pytest.mark.ci
