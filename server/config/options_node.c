@@ -13,8 +13,9 @@ static const struct option rows[] = {
 	  .example = "/var/lib/tidemark-installation/record", .flaw = option_path_flaw,
 	  .allowed = "an absolute path",
 	  .doc = "A file in which the node records its installation and role. While it exists, the "
-		 "node refuses an empty data directory, except to rejoin a cluster. Its directory "
-		 "must exist, and must not be on the disk that is mounted for the data." },
+		 "node refuses an empty data directory, unless it joins a cluster by `node join` "
+		 "or `cluster.initial-peers`. The file's directory must exist, and must not be on "
+		 "the disk that is mounted for the data." },
 	{ "hostname", OPTION_STRING, AT(hostname), .example = "mail.example.org",
 	  .doc = "The host name in greetings and in the Received header of delivered mail. "
 		 "Defaults to the machine's host name." },

@@ -1,5 +1,5 @@
 /* dialog.c: the life of a dialog: from the greeting to the last thing that it waited for. Logins
- * stand in dialog_login.c, ops and reads in dialog_ask.c, sign-outs in dialog_sign_out.c.
+ * are in dialog_login.c, ops and reads in dialog_ask.c, sign-outs in dialog_sign_out.c.
  *
  *	TAKING --dialog_wait()--> waiting --dialog_go_on()--> TAKING ... --> closed --> end
  *
