@@ -3,6 +3,7 @@ interrupted. A new field, table or annotation fails here until a test sets it or
 """
 import glob
 import os
+import pty
 import re
 from types import SimpleNamespace
 
@@ -455,6 +456,21 @@ def test_the_next_owner_of_a_domain_gets_nothing(shop):
         assert shop.server.admin.request("PUT", DOMAIN + page, {"content": row})[0] == 409
     assert "cannot restore the role" in shop.ops("restore", ANN, "--into")[0]
     assert shop.ask("GET", PAGE)["role"] == "user"
+
+
+@pytest.mark.ci
+def test_in_a_terminal_the_operator_confirms_a_domain_that_was_added_again(shop):
+    shop.server.admin.add(ANN, "secret")
+    shop.ops("backup")
+    delete_domain(shop)
+    let_time_pass(1.1, "a domain is identified by the second of its creation")
+    shop.ask("POST", "/domains", {"name": SHOP})
+    for answer, code, status in (b"no\n", 1, 404), (b"yes\n", 0, 200):
+        ours, theirs = pty.openpty()
+        with open(ours, "wb", buffering=0) as keyboard, open(theirs) as terminal:
+            keyboard.write(answer)
+            shop.ops("restore", ANN, "--into", code=code, terminal=terminal)
+        assert shop.server.admin.request("GET", PAGE)[0] == status
 
 
 @pytest.mark.parametrize("is_added_again", [True, pytest.param(False, marks=pytest.mark.ci)])

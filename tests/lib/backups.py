@@ -23,15 +23,16 @@ class Place:
         self.server.start()
         self.server.admin.add("joe", "secret")
 
-    def ops(self, script, *args, code=0, wait=True):
-        """What it said on stderr, and its last line."""
+    def ops(self, script, *args, code=0, wait=True, terminal=None):
+        """What it said on stderr, and its last line. `terminal` becomes stdin and stderr."""
         command = [os.path.join(ROOT, "ops", script), *map(str, args)]
         admin = "127.0.0.1:%d" % self.server.ports["admin"]
         command += ["--admin", admin, "--to" if script == "backup" else "--from", self.vault]
         if script != "backup":
             command += ["--server", "127.0.0.1:%d" % self.server.ports["imap"]]
         p = subprocess.Popen(command, env=dict(os.environ, TIDEMARKD=binary()), text=True,
-                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+                             stdin=terminal, stdout=subprocess.PIPE,
+                             stderr=terminal or subprocess.PIPE)
         if not wait:
             return p
         out, said = p.communicate(timeout=300)

@@ -116,6 +116,12 @@ def read_secret(what: str) -> str:
     return secret
 
 
+def agrees(question: str) -> bool:
+    """Asks on the terminal, which stdin must be."""
+    print(question + " [yes/no]: ", end="", file=sys.stderr, flush=True)
+    return sys.stdin.readline().strip().lower() in ("y", "yes")
+
+
 def warn_secret_shown(what: str) -> None:
     """The old way still works."""
     say("warning: other users of this machine can see %s on the command line; omit it there, and "

@@ -3,13 +3,14 @@ from __future__ import annotations
 
 import base64
 import re
+import sys
 
 from tidemark.admin import Json, Refused, path_part
 from tidemark.backup.back import SENDING, SENT
 from tidemark.backup.recreation import Recreation, domain_page
 from tidemark.backup.saved import ADDRESSES, SavedAccount, domain_of
 from tidemark.backup.single_settings import FORWARDING, ROLES, send_singly
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, agrees, say
 from tidemark.migrate.admin import page_of
 
 # The reason of the block. An operator may give the same reason, so it marks nothing by itself.
@@ -54,13 +55,18 @@ def create_closed(r: Recreation, account: SavedAccount) -> None:
         r.admin.ask("PUT", page_of(account.name, "/quota"), quota)
 
 
-def warn_of_new_domain(r: Recreation, account: SavedAccount) -> None:
-    """Only the operator knows whether the domain was added again for the same customer."""
-    domain = domain_of(account.name)
-    if r.is_domain_lost(domain) and r.find(domain_page(domain)):
+def confirm_new_domains(r: Recreation) -> None:
+    """Only the operator knows whether a domain was added again for the same customer. Scripts get
+    only the warning."""
+    for domain in sorted({domain_of(a.name) for a in r.saved.selected} - r.saved.domains.keys()):
+        if not r.is_domain_lost(domain) or not r.find(domain_page(domain)):
+            continue
         say("warning: the domain %s was added again after the backup, and its administrators can "
-            "read the mail of %s. If it belongs to another customer now, interrupt this command "
-            "and delete the account" % (domain, account.name))
+            "read the mail of the accounts that you restore in it" % domain)
+        if sys.stdin.isatty() and sys.stderr.isatty() and not agrees(
+                "Does it belong to the same customer?"):
+            raise Trouble("no account was restored in %s; to keep the mail from its new owner, "
+                          "restore the backup to a separate server with --to" % domain)
 
 
 def begin(r: Recreation, account: SavedAccount) -> None:
@@ -73,8 +79,6 @@ def begin(r: Recreation, account: SavedAccount) -> None:
     if now is None and is_in_domain and r.find("/aliases/" + path_part(account.name)):
         r.omit("the account " + account.name, "an alias has its name")
         return
-    if now is None or unfinished_origin(now) == lineage:
-        warn_of_new_domain(r, account)
     if now is None:
         create_closed(r, account)
     elif not unfinished_origin(now):
@@ -108,11 +112,13 @@ def row_of(r: Recreation, account: SavedAccount) -> Json:
     row: Json = {**account.settings["account"], "origin": account.identity.lineage()}
     domain = domain_of(account.name)
     if r.is_domain_lost(domain):
-        r.omit("the domain of " + account.name, "it was deleted; see --domain")
+        is_added_again = r.find(domain_page(domain)) is not None
+        r.omit("the domain of " + account.name,
+               "it was deleted" + (" and added again" if is_added_again else "; see --domain"))
         if ROLES[row["role"]] == "domain-admin":
             row["role"] = ROLES.index("user")
             r.omit("the role of " + account.name, "its domain was deleted")
-        if row["suspended"] and not row["blocked"] and not r.find(domain_page(domain)):
+        if row["suspended"] and not row["blocked"] and not is_added_again:
             row["blocked"] = "The domain of this account was suspended"
             say("%s stays blocked, because its domain was suspended" % account.name)
     return row

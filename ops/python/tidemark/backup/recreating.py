@@ -24,6 +24,7 @@ def refuse_unfinished(saved: Saved) -> None:
 def recreate(server: Server, saved: Saved) -> Recreation:
     refuse_unfinished(saved)
     r = Recreation(server, saved)
+    account_settings.confirm_new_domains(r)
     for name in sorted(saved.domains, key=lambda name: bool(saved.domains[name]["alias_of"])):
         domain_settings.begin(r, name)
     for account in saved.selected:

@@ -12,7 +12,7 @@ from contextlib import suppress
 from tidemark.admin import Json
 from tidemark.etcd import Silent
 from tidemark.machine import ETCD_PEER_PORT
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, agrees, say
 from tidemark.node import recover
 from tidemark.node.etcd_member import EtcdMember, node_rows
 from tidemark.node.node import START_SECONDS, Node, Said, show
@@ -127,10 +127,6 @@ def confirm(said: Said, other: Json) -> None:
     show("Node %d at %s will be removed from the cluster. Every mailbox gets a new UIDVALIDITY,\n"
          "so clients download their mail again. That machine must be off, not just unreachable." %
          (other["id"], other["address"].rpartition(":")[0]))
-    if said.other_is_off:
+    if said.other_is_off or (sys.stdin.isatty() and agrees("Is it off?")):
         return
-    if sys.stdin.isatty():
-        print("Is it off? [yes/no]: ", end="", file=sys.stderr, flush=True)
-        if sys.stdin.readline().strip().lower() in ("y", "yes"):
-            return
     raise Trouble("nothing was changed; to confirm that the machine is off, pass --other-is-off")
