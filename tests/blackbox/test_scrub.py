@@ -6,6 +6,7 @@ import json
 import os
 import random
 import signal
+from types import SimpleNamespace
 
 import pytest
 
@@ -16,6 +17,7 @@ from lib.cold_stores import await_packing
 from lib.logfiles import newest
 from lib.server import Server, with_hooks
 from lib.waiting import wait_until
+from tidemark.backup import scrubbing
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -196,3 +198,13 @@ def test_killed_during_a_rebuild(node, point):
         assert bodies(c) == node.mails
     assert node.stop() == 0
     assert_consistent(node.data)
+
+
+def test_a_node_that_was_unreachable_at_the_request_is_scrubbed_when_it_returns():
+    """Otherwise its earlier pass would count as the result."""
+    def get(_):
+        nodes = [{"node": n, "requested": False, "stopped": 0} for n in ((1, 2) if posts else (1,))]
+        return {"nodes": nodes, "silent": [] if posts else [2]}
+    posts = []
+    scrubbing.scrub_now(SimpleNamespace(get=get, post=lambda _, body: posts.append(body)), None)
+    assert posts == [{}, {"node": 2}]

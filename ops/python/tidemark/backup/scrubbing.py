@@ -58,6 +58,11 @@ def scrub_now(admin: Admin, node: int | None) -> Json:
     shown = busy = time.monotonic()
     while True:
         report, now = fetch_report(admin, node), time.monotonic()
+        if returned := {n["node"] for n in report["nodes"]} - asked:  # They missed the request.
+            for number in sorted(returned):
+                admin.post("/scrub", {"node": number})
+            asked |= returned
+            continue
         running = [n for n in report["nodes"] if n["requested"]]
         restarting = any(n["stopped"] and n["repaired"] and not n["damage"]
                          for n in report["nodes"])
