@@ -58,7 +58,7 @@ def test_the_newest_backup_may_be_that_of_a_node_that_was_cut_off(cluster, tmp_p
     vault, a = tmp_path / "backup", cluster.account(owner=1)
     ops(cluster, 1, "backup", "--to", vault)
     share, = Vault(str(vault)).shares()
-    cluster.ops("restart", "--node", 1)
+    cluster.restart(1)
     cluster.wait_spread()
     cluster.connect(2, a).okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
     cluster.admin(2).passwd(a.name, "changed-later")
@@ -106,7 +106,7 @@ def http_ok(port):
 def test_everything_begins_a_new_cluster(cluster, tmp_path):
     """Its partitions go on above the versions that they had, which rise with each move."""
     a = cluster.account()
-    cluster.ops("restart", "--node", a.owner)
+    cluster.restart(a.owner)
     cluster.wait_healthy()
     cluster.connect(1, a).okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
     owner = cluster.owner(a.name)  # the others may get it a moment later

@@ -51,7 +51,7 @@ def test_a_running_cluster_is_measured_and_left_as_it_was(cluster, tmp_path):
 
     nodes = [word for n in cluster.nodes
              for word in ("--server", address(n, "imap"), "--metrics", address(n, "admin"))]
-    common = ["--admin", address(1, "admin"), "--out", tmp_path, "--runs", 1, "--seconds", 0.1,
+    common = ["--admin", address(1, "admin"), "--out", tmp_path, "--runs", 1, "--seconds", 2,
               "--loads", "append:3"]
     before = accounts()
     run = bench(cluster, "cluster", *nodes[:-4], *common)

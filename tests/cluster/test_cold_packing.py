@@ -145,7 +145,7 @@ def test_nothing_is_packed_before_the_upgrade_is_finalized(make_cluster, monkeyp
         append_all(cluster.connect(1, account), mails)
         del cluster.env["TIDEMARK_PROTOCOL"]
         for node in cluster.ids():
-            cluster.ops("restart", "--node", node)
+            cluster.restart(node)
             cluster.wait_healthy()
             wait_until(lambda: "not finalized" in reasons(
                 cluster.admin(cluster.owner(account.name)), "packing_paused"))

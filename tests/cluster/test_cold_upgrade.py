@@ -37,7 +37,7 @@ def test_a_store_gets_its_identity_only_where_its_packs_are(make_cluster, monkey
         wait_until(lambda: is_wrong_on(2))
         del cluster.env["TIDEMARK_PROTOCOL"]
         for node in cluster.ids():
-            cluster.ops("restart", "--node", node)
+            cluster.restart(node)
             cluster.wait_healthy()
         cluster.ops("finalize")
         admin, lists = cluster.admin(3), mock.requests["LIST"]

@@ -96,7 +96,7 @@ def test_health_names_the_nodes_that_are_not_encrypted_yet(make_cluster):
     assert "unencrypted" not in health_problems(cluster.admin(1))
     with open(os.path.join(cluster.dir, "node2", "tidemarkd.yaml"), "a") as f:
         f.write("encryption: external\n")
-    cluster.ops("restart", "--node", 2)
+    cluster.restart(2)
     wait_until(lambda: re.findall(r"node (\d) stores mail unencrypted",
                                   health_problems(cluster.admin(1))) == ["1", "3"])
 

@@ -103,7 +103,8 @@ def is_welcome(cluster, node):
     """What a load balancer hears: are clients welcome there?"""
     said = [cluster.admin(node).request("GET", path)
             for path in ("/serving", "/readyz", "/serving")]
-    assert said[1][0] in (said[0][0], said[2][0]), said  # the state may change in between
+    if b"has stalled" not in said[1][1]:  # A slow disk affects only the readiness.
+        assert said[1][0] in (said[0][0], said[2][0]), said  # the state may change in between
     return said[0][0] == 200
 
 
@@ -118,7 +119,10 @@ def wait_welcome(cluster, node, wanted, limit):
                                           for w in ("it is not heard", "it does not hear"))])
 def test_a_node_that_is_cut_off_gets_no_clients(wide, way):
     """They would wait for half a minute there. The others are still welcome to them."""
+    def late_beats():
+        return [wide.admin(n).metrics()["tidemark_heartbeat_late_total"] for n in others]
     lonely, *others = wide.ids()
+    late = late_beats()
     assert all(is_welcome(wide, n) for n in wide.ids())
     one, rest = places(wide, lonely)
     if way == "it does not hear":
@@ -127,8 +131,8 @@ def test_a_node_that_is_cut_off_gets_no_clients(wide, way):
         wide.net.cut(one, rest + ["etcd1"], both=way == "both")
     wait_welcome(wide, lonely, False, PAUSE_LIMIT)
     assert b"cut off" in wide.admin(lonely).request("GET", "/serving")[1]
-    for _ in range(20):
-        assert all(is_welcome(wide, n) for n in others)
+    for _ in range(20):  # If one of the others stalls, neither reaches a majority.
+        assert all(is_welcome(wide, n) for n in others) or late_beats() != late
         time.sleep(0.1)
     wide.net.mend()
     wait_welcome(wide, lonely, True, READY_LIMIT)

@@ -97,7 +97,7 @@ def test_a_node_that_cannot_read_its_state_rebuilds_it(make_cluster):
     cluster.wait_for_log(2, lambda log: "message store rebuilt" in log, what="that it is repaired")
     cluster.wait_healthy()
     while (owner := cluster.owner(a.name)) != 2:
-        cluster.ops("restart", "--node", owner)
+        cluster.restart(owner)
     assert subjects(cluster.connect(1, a, select="INBOX")) == there
 
 

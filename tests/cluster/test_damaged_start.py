@@ -68,7 +68,7 @@ def test_a_node_refills_its_store_and_keeps_the_old_one_until_then(make_cluster,
 def test_the_scrubber_restores_the_record_of_this_start(make_cluster):
     cluster = make_cluster(partitions=1)
     os.remove(os.path.join(cluster.data(2), "boots"))
-    found = {r["node"]: (r["repaired"], r["damage"]) for r in scrub_now(cluster.admin(2))}
+    found = {r["node"]: (r["repaired"], r["damage"]) for r in scrub_now(cluster.admin(2), 3)}
     assert found == {1: (0, []), 2: (1, []), 3: (0, [])}
     cluster.kill(2)
     cluster.start(2)

@@ -20,7 +20,7 @@ LIMIT = 90.0  # seconds
 def restart_with(cluster, node, lines):
     with Path(cluster.dir, "node%d" % node, "tidemarkd.yaml").open("a") as f:
         print(*lines, sep="\n", file=f)
-    cluster.ops("restart", "--node", node)
+    cluster.restart(node)
     cluster.wait_healthy()
 
 
@@ -77,7 +77,7 @@ def test_a_node_without_sieve_defers_while_another_has_it(make_cluster):
     assert [len(cluster.connect(1, user, "INBOX").okay("UID FETCH 1:* FLAGS").by_uid())
             for user in (plain, back)] == [1, 2]
 
-    cluster.ops("restart", "--node", 2)
+    cluster.restart(2)
     assert deliver(filtered.name) == 451
     assert not cluster.connect(1, filtered, "INBOX").okay("UID FETCH 1:* FLAGS").by_uid()
 

@@ -59,6 +59,7 @@ def is_full(cluster, node):
 def test_the_owners_disk_is_full_and_nobody_is_told(with_small_disks):
     cluster = with_small_disks(2)
     a = cluster.account(owner=2)
+    cluster.wait_healthy()  # While another node is out of sync, a full disk refuses changes (R4).
     tallies = [Tally(cluster.connect(n, a)) for n in cluster.ids()]
     filler = Filler(cluster.connect(1, cluster.account(owner=2)))
     cluster.wait_until(lambda s: is_full(cluster, 2) and all(

@@ -48,7 +48,7 @@ def test_limits_and_deletion_survive_the_death_of_each_node(make_cluster):
 def test_domains_wait_for_finalize_and_lists_do_not(make_cluster):
     cluster = make_cluster(program=releases.program(6))
     cluster.env["TIDEMARKD"] = binary()
-    cluster.ops("restart", "--node", 2)
+    cluster.restart(2)
     admin, names = cluster.admin(2), ["u%d@%s" % (i, NAME) for i in range(9)]
     for name in names:
         admin.add(name, None)

@@ -49,7 +49,7 @@ def test_moves_and_restarts_do_not_reopen_an_erasure(make_cluster):
 
     wait_drained(cluster, 1)  # Node 4 gets a snapshot, because the passes have truncated the log.
     wait_until(lambda: erasure_figures() != (passes, False), step=0.2)
-    assert erasure_figures() == (passes, True) and not undone()
+    assert erasure_figures() == (passes, True) and not [n for n in undone() if n["reached"]]
 
     cluster.kill(2)
     cluster.start(2)

@@ -23,8 +23,8 @@ def leads(s, node):
 
 def test_each_node_leads_a_part(cluster):
     """Also some time after one was away: what others took over from it comes back."""
-    s = cluster.wait_until(lambda s: all(leads(s, n) for n in cluster.ids()), LEADERS_LIMIT,
-                           "led by all nodes")
+    s = cluster.wait_until(lambda s: s["healthy"] and all(leads(s, n) for n in cluster.ids()),
+                           LEADERS_LIMIT, "led by all nodes")
     assert sum(leads(s, n) for n in cluster.ids()) == len(s["partitions"])
     assert all(sorted([p["leader"]] + p["followers"]) == cluster.ids() for p in s["partitions"])
 
@@ -89,11 +89,11 @@ def test_sessions_end_on_all_nodes(cluster):
         clients += [cluster.connect(n, a) for n in cluster.ids()]
         for c in clients[:3]:
             c.idle()
-        start = time.monotonic()
         if change == "password":
             cluster.admin(1).passwd(a.name, "pw-another")
         else:
             cluster.admin(1).delete(a.name)
+        start = time.monotonic()
         for c in clients:
             assert c.expect_closed()[-1].code == "EXPIRED"
         assert time.monotonic() - start < SOON

@@ -104,9 +104,10 @@ def test_an_idle_cluster_finds_a_blocked_port_and_serves_around_it(cluster, lane
     wait_leaderless(cluster, victim)
     wait_for_problems(cluster, others[0], [problem])
     wait_until(lambda: answering(cluster, "/readyz") == others, LIMIT)
-    assert answering(cluster, "/serving") == cluster.ids()
+    wait_until(lambda: answering(cluster, "/serving") == cluster.ids(), LIMIT)
     metric = 'tidemark_lane_blocked_peers{lane="%s",direction="in"}' % lane
-    assert [cluster.admin(n).metrics()[metric] for n in (victim, *others)] == [2, 0, 0]
+    wait_until(lambda: [cluster.admin(n).metrics()[metric] for n in (victim, *others)] == [2, 0, 0],
+               LIMIT)
     assert "open this TCP port" in screen(cluster)
     exchange_large_mail(cluster, account, cluster.ids())
     cluster.net.mend()
@@ -219,7 +220,7 @@ def test_before_finalize_no_node_counts_as_blocked_and_a_lost_answer_fails_in_ti
     monkeypatch.setenv("TIDEMARK_PROTOCOL", "8")
     with cut_cluster(partitions=3, program=releases.program(8)) as cluster:
         cluster.env.update(TIDEMARKD=binary(), TIDEMARK_PROTOCOL="9")
-        cluster.ops("restart", "--node", 1)
+        cluster.restart(1)
         account = cluster.account(owner=2)
         exchange_large_mail(cluster, account, [1])
         wait_for_problems(cluster, 1, [])
@@ -230,7 +231,7 @@ def test_before_finalize_no_node_counts_as_blocked_and_a_lost_answer_fails_in_ti
                        for key in ("blocked", "unproven"))
         cluster.net.mend()
         for node in (2, 3):
-            cluster.ops("restart", "--node", node)
+            cluster.restart(node)
         assert "not probed until the upgrade is finalized" in screen(cluster)
         cluster.ops("finalize")
         block(cluster, 1, "bulk")

@@ -54,7 +54,7 @@ def test_causes_are_recorded_only_after_finalize(make_cluster):
 
     cluster = make_cluster(program=releases.program(6))
     cluster.env.update(TIDEMARKD=binary())
-    cluster.ops("restart", "--node", 2)
+    cluster.restart(2)
     for via, owner in (1, 2), (2, 1), (2, 2):
         assert move_out(via, owner) == ("removed", False, False)
     cluster.ops("restart", "--rolling")

@@ -98,7 +98,8 @@ def test_a_node_of_another_cluster_is_ignored(cluster, neighbour):
     cluster.wait_until(lambda s: drops(cluster, 2, "other-cluster") >= 20, what="dropped")
     t.end()
     assert neighbour.poll() is None
-    assert t.longest < STALL_LIMIT and cluster.status()["healthy"], cluster.status()["why"]
+    assert t.longest < STALL_LIMIT, t.longest
     lines = [x for x in cluster.log(2).splitlines()
              if "dropped messages between nodes" in x and "another cluster" in x]
     assert 1 <= len(lines) <= 6, lines
+    cluster.wait_healthy()

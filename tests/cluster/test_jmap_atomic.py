@@ -70,14 +70,14 @@ def test_updates_before_the_cluster_is_finalized(make_cluster):
     cluster = make_cluster(program=releases.program(6), jmap=True)
     cluster.env["TIDEMARKD"] = binary()
     for node in (1, 2):
-        cluster.ops("restart", "--node", node)
+        cluster.restart(node)
     for leader in (3, 1):
         account = cluster.account(owner=leader)
         mail, boxes = race_on(cluster, account, (1, 2))
         race_in_a_busy_account(cluster, account)
         assert not mail.call("Mailbox/set", update=swap(boxes))["updated"]
         assert mail.call("Mailbox/set", update={boxes[0]: {"role": "important"}})["notUpdated"]
-    cluster.ops("restart", "--node", 3)
+    cluster.restart(3)
     cluster.ops("finalize")
     cluster.wait_until(lambda _: mail.call("Mailbox/set", update=swap(boxes))["updated"],
                        what="able to swap names")

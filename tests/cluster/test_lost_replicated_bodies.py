@@ -86,7 +86,7 @@ def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
     cluster.wait_until(lambda s: len(s["partitions"][0]["followers"]) == 2)
     append_one(cluster, leader)
     erase_ann(cluster, nodes)
-    found = scrub_now(cluster.admin(leader))
+    found = scrub_now(cluster.admin(leader), 3)
     assert [[d["directory"] for d in r["damage"]] for r in found] == [["bulk"] * 2] * 3
     await_named(cluster, leader, [1, 2])
     assert not any("partition stopped" in cluster.log(n) for n in nodes)
@@ -101,7 +101,7 @@ def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     cluster = stored(nodes=4, options=["replace-after: 5s"], args="--collect-after 1")
     for _ in range(2):  # so that the leader needs several steps to read the partition
         append_all(cluster.connect(1, cluster.ann), [message(marker(), 15 * LARGE)])
-    [p] = cluster.status()["partitions"]
+    [p] = cluster.wait_healthy()["partitions"]
     leader, (former, follower) = p["leader"], p["followers"]
     dropped = cluster.log(former).count("surplus replica deleted")
     for n in leader, follower:
@@ -150,8 +150,8 @@ def test_a_missing_file_is_repaired_without_touching_newer_mail(stored):
     cluster.start(2)
     cluster.wait_healthy()
     wait_until(lambda: (r := reports(cluster.admin(2))[0])["repaired"] and not r["damage"])
-    found = [r["found"] for r in scrub_now(cluster.admin(2))]
-    assert [r["found"] for r in scrub_now(cluster.admin(2))] == found
+    found = [r["found"] for r in scrub_now(cluster.admin(2), 3)]
+    assert [r["found"] for r in scrub_now(cluster.admin(2), 3)] == found
     erase_ann(cluster, cluster.ids())
     write_to_files(cluster.admin(2))
     for mail in cluster.mails:

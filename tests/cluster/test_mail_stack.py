@@ -324,7 +324,7 @@ def test_keys_need_a_finalized_cluster(make_cluster, monkeypatch):
     add_domain(admin, "a.example")
     del cluster.env["TIDEMARK_PROTOCOL"]
     for node in cluster.ids():
-        cluster.ops("restart", "--node", node)
+        cluster.restart(node)
         cluster.wait_healthy()
         assert admin.request("POST", "/domains/a.example/dkim/rotate")[0] == 409
         assert admin.checked("GET", "/domains/a.example/dns")["records"]

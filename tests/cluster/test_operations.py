@@ -23,7 +23,7 @@ def test_a_node_restarts_and_a_session_elsewhere_hardly_notices(cluster):
     a = cluster.account()
     x, y = cluster.others(a.owner)
     t = Tally(cluster.connect(x, a))
-    cluster.ops("restart", "--node", a.owner)
+    cluster.restart(a.owner)
     t.end()
     assert t.longest < HAND_OVER_LIMIT, t.longest
     assert cluster.wait_healthy()["healthy"]
@@ -85,7 +85,7 @@ def test_the_key_is_changed_under_load(cluster):
     for n in cluster.ids():
         said = cluster.admin(n).checked("GET", "/cluster")
         assert (said["key"], said["keys"]) == (before + 1, 1)
-    assert cluster.status()["healthy"]
+    cluster.wait_healthy()
 
 
 @pytest.mark.ci

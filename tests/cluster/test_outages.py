@@ -139,6 +139,7 @@ def interrupt(cluster, how, nodes, etcd=False):
 def test_etcd_and_nodes_fail(make_table, how, nodes, leaders):
     table = make_table(leaders, has_net=how == "cut off")
     during, after = table.prepare(SASL, LOOKUP), table.prepare(SASL, LOOKUP)
+    table.cluster.wait_healthy()  # A partition that has already removed the node keeps serving.
     interrupt(table.cluster, how, nodes, etcd=True)
     table.wait_silent(nodes)
     table.check(UNAVAILABLE)

@@ -11,6 +11,7 @@ import pytest
 from lib import machines
 from lib.clusters import ROOT
 from lib.server import with_hooks
+from lib.waiting import wait_until
 from loads import STALL_LIMIT, Tally, subjects
 from sites import Site, program
 
@@ -118,12 +119,14 @@ def test_two_commands_make_a_mail_server(make_site, package):
             "tidemark backup --check && tidemark undelete joe")
     site.sh(1, "cp /etc/tidemark/tidemarkd.yaml . && echo 'odd: 1' >>/etc/tidemark/tidemarkd.yaml")
     site.sh(1, "systemctl restart tidemarkd", fails=True)
-    errors = site.sh(1, "journalctl -q -o cat -p err -u tidemarkd")
-    assert "odd" in errors and "level=info" not in errors and "<3>" not in errors
+    journal = "journalctl -q -o cat -p err -u tidemarkd"  # It is written asynchronously.
+    wait_until(lambda: "odd" in site.sh(1, journal), step=0.2)
+    errors = site.sh(1, journal)
+    assert "level=info" not in errors and "<3>" not in errors
     site.sh(1, "mv tidemarkd.yaml /etc/tidemark && systemctl restart tidemarkd")
     site.sh(1, "systemctl stop tidemarkd && mv /var/lib/tidemark /var/lib/tidemark.old")
     site.sh(1, "systemctl start tidemarkd", fails=True)
-    assert "--forget-installation" in site.sh(1, "journalctl -q -o cat -p err -u tidemarkd")
+    wait_until(lambda: "--forget-installation" in site.sh(1, journal), step=0.2)
     assert "records an installation" in site.sh(1, "tidemark node init", fails=True)
     site.sh(1, "systemctl stop tidemarkd && "
             "tidemark restore --to /var/lib/tidemark && systemctl start tidemarkd")

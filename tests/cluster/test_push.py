@@ -78,5 +78,5 @@ def test_a_new_node_inherits_the_section_and_one_without_it_is_reported(make_clu
     with open(os.path.join(cluster.dir, "node%d" % added, "tidemarkd.yaml")) as f:
         assert section in f.read()
     wait_until(lambda: warnings() == [["1", "2"]] * 2)
-    cluster.ops("restart", "--node", 2)
+    cluster.restart(2)
     wait_until(lambda: warnings() == [["1"]] * 2)

@@ -213,7 +213,7 @@ def test_an_erasure_waits_for_the_lost_mail_of_its_partition(cluster, mail):
     wait_until_set_aside(cluster, mail)
     partition = cluster.admin(1).checked("GET", "/cluster/owner/" + erased.name)["partition"]
     others = [item for item in items(cluster, 3) if "-p%d/" % partition not in item]
-    cluster.ops("restart", "--node", 3)
+    cluster.restart(3)
     cluster.admin(1).delete(erased.name)
     done = run_erase(cluster.admin(1), erased.name)
     assert done.returncode == 1 and "only copy of other mail: 3." in done.stderr, done.stderr
@@ -272,9 +272,9 @@ def test_the_other_nodes_may_run_an_earlier_release(make_cluster):
     cluster.ops("up")
     mail.check_whole()
 
-    cluster.ops("restart", "--node", 1)
+    cluster.restart(1)
     cluster.env["TIDEMARKD"] = binary()
-    cluster.ops("restart", "--node", 3)
+    cluster.restart(3)
     cluster.env.update(old)
     lose_mail(cluster, mail)
     mail.append(1)

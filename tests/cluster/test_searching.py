@@ -54,6 +54,7 @@ def test_searches_are_exact_whoever_leads(cluster):
     for n in x, y:
         if cluster.owner(a.name) == n:
             cluster.kill(n)
+            break
     box.check(cluster.connect(cluster.up()[0], a))
 
 

@@ -95,7 +95,7 @@ def pop3_at(cluster, node):
     port, = free_ports(1)
     with open(os.path.join(cluster.dir, "node%d" % node, "tidemarkd.yaml"), "a") as f:
         f.write('pop3: {listen: "%s:%d"}\n' % (cluster.host(node), port))
-    cluster.ops("restart", "--node", node)
+    cluster.restart(node)
     return Pop(cluster.host(node), port)
 
 

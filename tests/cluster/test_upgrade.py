@@ -37,7 +37,7 @@ def test_an_upgrade_node_by_node(make_cluster, release):
     a = cluster.account(owner=2)
     cluster.env.update(after)
     t = Tally(cluster.connect(1, a))
-    cluster.ops("restart", "--node", 2)
+    cluster.restart(2)
     assert protocols(cluster) == [old, new, old]
     both_ways(cluster, frames=min(old, 2))
     if old == 5:
@@ -119,10 +119,10 @@ def nothing_is_misunderstood(cluster):
 def the_old_version_may_come_back(cluster, before, after):
     """Until somebody says that it is final."""
     cluster.env.update(before)
-    cluster.ops("restart", "--node", 3)
+    cluster.restart(3)
     assert protocols(cluster)[2] == int(before["TIDEMARK_PROTOCOL"])
     cluster.env.update(after)
-    cluster.ops("restart", "--node", 3)
+    cluster.restart(3)
 
 
 def the_old_version_is_refused(cluster, before, after):

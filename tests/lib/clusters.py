@@ -299,6 +299,16 @@ class Cluster:
     def start(self, node):
         self.ops("start", "--node", node)
 
+    def restart(self, node):
+        """Waits until the node can be spared: a stall removes another one for a moment."""
+        end = time.monotonic() + SETTLE_LIMIT
+        while True:
+            try:
+                return self.ops("restart", "--node", node)
+            except OpsError as e:
+                if "cannot be restarted now" not in str(e) or time.monotonic() > end:
+                    raise
+
     def add(self):
         """One more node; its id."""
         if self.net:
@@ -350,9 +360,9 @@ class Cluster:
     def owner(self, name):
         return int(self.ops("owner", "--account", name))
 
-    def account(self, owner=None, limit=30.0):
-        """A new account; with `owner`, one that this node leads (it may have to get something to
-        lead first)."""
+    def account(self, owner=None, limit=120.0):
+        """A new account; with `owner`, one that this node leads. After a takeover, the node gets
+        its partitions back only when they have rested for 30 s."""
         admin = self.admin(self.up()[0])
         end = time.monotonic() + limit
         while time.monotonic() < end:

@@ -14,10 +14,17 @@ def reports(admin: Any) -> list[dict[str, Any]]:
     return list(admin.checked("GET", "/scrub")["nodes"])
 
 
-def scrub_now(admin: Any) -> list[dict[str, Any]]:
+def scrub_now(admin: Any, nodes: int = 1) -> list[dict[str, Any]]:
+    """Returns the reports of at least so many nodes. A node that stalls is omitted for a moment."""
+    found: list[dict[str, Any]] = []
+
+    def is_done() -> bool:
+        found[:] = reports(admin)
+        return len(found) >= nodes and not any(n["requested"] for n in found)
+    wait_until(lambda: len(reports(admin)) >= nodes, LIMIT_SECONDS)
     admin.checked("POST", "/scrub", {})
-    wait_until(lambda: not any(n["requested"] for n in reports(admin)), LIMIT_SECONDS)
-    return reports(admin)
+    wait_until(is_done, LIMIT_SECONDS)
+    return found
 
 
 def named(report: dict[str, Any]) -> list[tuple[str, str, int]]:

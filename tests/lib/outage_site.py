@@ -33,7 +33,7 @@ class Site:
                                               "admin.listen")})
             self.configure()
             self.cluster.env.update(asked_env)
-            self.cluster.ops("restart", "--node", ASKED)
+            self.cluster.restart(ASKED)
             self.cluster.wait_spread()
             self.admin = self.cluster.admin(ASKED)
             self.admin.checked("POST", "/domains", {"name": DOMAIN})
