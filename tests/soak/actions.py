@@ -21,7 +21,7 @@ from tally import Wrong, require
 
 ACTIONS = ("rename", "block", "limit-quota", "empty-recovery-folder", "delete-and-restore",
            "restore-domain")
-KINDS = ["action " + name for name in ACTIONS + ("backup", "request-erasure")]
+KINDS = ["action " + name for name in ACTIONS + ("backup", "kill-restore", "request-erasure")]
 RIGHTS = "lrswite"
 PAUSE_SECONDS = 7  # before an action, on average; its first time comes sooner
 STEP_LIMIT = 300  # seconds, with all repetitions
@@ -42,6 +42,7 @@ class Operator(threading.Thread):
         self.lock = threading.Lock()  # is held during an action
         self.numbers = itertools.count(100)
         self.backups, self.backup_count = os.path.join(self.site.dir, "backups"), 0
+        self.kills_restore = itertools.cycle([True, False])
         self.erasure = None  # (id, markers, start) of the one in progress
 
     def run(self):
@@ -180,9 +181,19 @@ class Operator(threading.Thread):
                 require(share not in os.listdir(self.backups), "%s is not forgotten", share)
                 self.tally.count("action forget-backups")
 
-    def restore(self, *what):
-        self.insist(lambda node, _: self.site.command(
-            node, "restore", *what, "--into", "--from", self.backups, *node.imap_options))
+    def restore(self, page, *what):
+        """Every other time, a first run is killed as soon as it has created `page`."""
+        def words(node):
+            return "restore", *what, "--into", "--from", self.backups, *node.imap_options
+
+        def interrupt(node, _):
+            with self.site.running(node, *words(node)) as process:
+                wait_until(lambda: process.poll() is not None
+                           or node.admin.request("GET", page)[0] == 200, STEP_LIMIT, step=0.05)
+        if next(self.kills_restore):
+            self.insist(interrupt)
+            self.tally.count("action kill-restore")
+        self.insist(lambda node, _: self.site.command(node, *words(node)))
 
     def delete_and_restore(self, user):
         """The clients also rely on the restored alias, filter and rights."""
@@ -194,7 +205,7 @@ class Operator(threading.Thread):
         before = self.insist(settings)
         self.back_up()
         self.ask("DELETE", "/accounts/" + user.name, done=[404])
-        self.restore(user.name)
+        self.restore("/accounts/" + user.name, user.name)
         after = self.insist(settings)
         require(after == before, "a restore has changed the settings %r to %r", before, after)
         self.signed_out(user)
@@ -230,7 +241,7 @@ class Operator(threading.Thread):
         before = self.insist(settings), self.in_session(customer, bodies)
         self.back_up()
         self.delete_domain(domain)
-        self.restore("--domain", domain)
+        self.restore("/domains/" + domain, "--domain", domain)
         after = self.insist(settings), self.in_session(customer, bodies)
         require(after[0] == before[0], "a restore has changed %r to %r", before[0], after[0])
         require(after[1] == before[1], "a restore has changed the mail of %s", customer.name)
@@ -244,7 +255,10 @@ class Operator(threading.Thread):
             return
         node, leaver = self.site.nodes()[0], User(next(self.numbers))
         markers = {size: erasure.marker() for size in ERASED_SIZES}
+        leaver.name = "%s@%s" % (markers[ERASED_SIZES[0]], DOMAINS[1])  # It must disappear too.
         node.admin.add(leaver.name, leaver.password)
+        node.admin.checked("POST", "/aliases", {"name": leaver.alias, "targets": [leaver.name]})
+        node.admin.checked("DELETE", "/aliases/" + leaver.alias)  # The audit log has its target.
         with sessions.imap(node, leaver) as c:
             for size, marker in markers.items():
                 erasure.append(c, erasure.message(marker, size))

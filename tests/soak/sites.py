@@ -7,6 +7,7 @@ import json
 import os
 import shlex
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -175,21 +176,32 @@ class Site(contextlib.ExitStack):
         self.callback(server.remove)
         return server
 
-    def command(self, node, *words):
-        """Runs an operator's command, on the machine of `node` unless that is None. Returns its
-        JSON."""
+    @contextlib.contextmanager
+    def running(self, node, *words):
+        """Starts an operator's command, on the machine of `node` unless that is None. Kills it at
+        the end of the block."""
         inside, admin = [], []
         if node:
             admin = ["--admin", "%s:%d" % (node.host, node.admin.port)]
         if node and self.net:
             inside = ["nsenter", "--net=/run/netns/" + self.net.space("node%d" % node.id), "--"]
-        done = subprocess.run([*inside, os.path.join(ROOT, "ops", "tidemark"), *words, *admin],
+        with subprocess.Popen([*inside, os.path.join(ROOT, "ops", "tidemark"), *words, *admin],
                               env=dict(os.environ, TIDEMARKD=binary()), stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=COMMAND_LIMIT,
-                              start_new_session=True)  # or a backup's niceness starves it
-        assert done.returncode == 0, "tidemark %s ended with %d: %s" % (
-            " ".join(words), done.returncode, done.stderr[-1500:])
-        return json.loads(done.stdout.splitlines()[-1])
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                              start_new_session=True) as process:  # or its niceness starves it
+            try:
+                yield process
+            finally:
+                if process.poll() is None:
+                    os.killpg(process.pid, signal.SIGKILL)
+
+    def command(self, node, *words):
+        """Runs the command to its end, and returns its JSON."""
+        with self.running(node, *words) as process:
+            out, errors = process.communicate(timeout=COMMAND_LIMIT)
+        assert process.returncode == 0, "tidemark %s ended with %d: %s" % (
+            " ".join(words), process.returncode, errors[-1500:])
+        return json.loads(out.splitlines()[-1])
 
     def logs(self):
         """Returns the path of each server's log by its name."""
