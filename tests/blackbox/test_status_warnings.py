@@ -1,4 +1,5 @@
 """`tidemark status` prints the server's diagnosis, and makes only a few checks of its own."""
+import ast
 import re
 import subprocess
 from pathlib import Path
@@ -7,11 +8,32 @@ import pytest
 
 from lib.server import ROOT, Server
 from lib.waiting import wait_until
-from tidemark import figures, troubles
+from tidemark import cluster_state, figures, probes, troubles
 from tidemark.cluster_state import Cluster
-from tidemark.health_advice import CHECKS, Commands
+from tidemark.health_advice import CHECKS, TABLE, Commands
 
 pytestmark = pytest.mark.tidemark_only
+
+PYTHON_FILES = sorted(Path(troubles.__file__).parent.rglob("*.py"))
+C_FILES = sorted(Path(ROOT, "server/admin/reports").glob("health_*.c"))
+PHRASE_WORDS = 8  # Shorter phrases, such as references to the manual, recur by chance.
+INSTRUCTION = re.compile(r"`|(^|[:;,.] |\b(or|then) )(add|check|fix|join|open|remove|replace|"
+                         r"restart|restore|run|see|set|start|try|wait) ", re.I)
+
+
+def strings_in(tree: ast.AST) -> list[str]:
+    """Returns the string literals, except for docstrings."""
+    docstrings = {node.value for node in ast.walk(tree) if isinstance(node, ast.Expr)}
+    return [node.value for node in ast.walk(tree) if isinstance(node, ast.Constant)
+            and isinstance(node.value, str) and node not in docstrings]
+
+
+def strings_of(path: Path) -> list[str]:
+    """Returns the string literals of a Python or C file. Adjacent ones count as one."""
+    if path.suffix == ".py":
+        return strings_in(ast.parse(path.read_text()))
+    code = re.sub(r"/\*.*?\*/", "", path.read_text(), flags=re.S)
+    return re.findall(r'"((?:\\.|[^"\\\n])*)"', re.sub(r'"\s+"', "", code))
 
 
 def test_a_node_reports_its_min_insync_to_the_others(admin):
@@ -28,12 +50,46 @@ def test_all_words_in_the_advice_are_defined(kind):
 
 
 def test_each_check_has_advice_with_one_definition():
-    files = [*Path(ROOT, "server/admin/reports").glob("health_*.c"), Path(troubles.__file__)]
-    code = "".join(path.read_text() for path in files)
+    code = "".join(path.read_text() for path in C_FILES + PYTHON_FILES)
     used = set(re.findall(r'(?:(?:health_report|report_partitions)\(\s*h,\s*|advised\()"(\w+)"',
                           code))
     assert len(used) > 30 and used | set(Cluster.CHECKS) <= {*CHECKS, "others_well"}
-    assert [check for check, entry in CHECKS.items() if entry["impact"][:40] in code] == []
+    texts = [entry["impact"] for entry in CHECKS.values()]
+    texts += [line for entry in CHECKS.values() for case in set(entry) - {"severity", "impact"}
+              for line in entry[case]]
+    texts += [text for kinds in TABLE["words"].values() for text in kinds.values()]
+    phrases = {" ".join(words[at:at + PHRASE_WORDS]) for words in map(str.split, texts)
+               for at in range(len(words) - PHRASE_WORDS + 1)}
+    for path in C_FILES + PYTHON_FILES:
+        strings = "\n".join(strings_of(path))
+        assert [phrase for phrase in phrases if phrase in strings] == [], path
+
+
+def test_the_checks_only_state_what_is_wrong() -> None:
+    """Finds advice that is worded differently from the table. These methods of Cluster are exempt,
+    because they explain why a command refuses."""
+    refusals = ("left", "undo_drain")
+    state = ast.parse(Path(cluster_state.__file__).read_text())
+    strings = [text for node in ast.walk(state) if isinstance(node, ast.FunctionDef)
+               and node.name not in refusals for text in strings_in(node)]
+    for path in *C_FILES, Path(probes.__file__), Path(troubles.__file__):
+        strings += strings_of(path)
+    assert [text for text in strings if INSTRUCTION.search(text)] == []
+
+
+def test_only_the_table_and_the_server_supply_impact_and_advice() -> None:
+    """A Trouble with one argument is the exception of messages.py."""
+    makers = {function.name for path in PYTHON_FILES
+              for function in ast.walk(ast.parse(path.read_text()))
+              if isinstance(function, ast.FunctionDef) for call in ast.walk(function)
+              if isinstance(call, ast.Call) and ast.unparse(call.func).endswith("Trouble")
+              and len(call.args) + len(call.keywords) > 2}
+    assert makers == {"advised", "trouble_of"}
+
+
+def test_a_path_in_the_advice_stays_unchanged() -> None:
+    path = "'/{me}/{log}/`tidemark x'"
+    assert Commands().advice("abandoned_backups", subdirectory=path).endswith("--forget " + path)
 
 
 def test_a_container_without_a_backup_gets_a_warning():

@@ -231,7 +231,7 @@ def test_another_machine_becomes_a_member_of_etcd(make_site):
     site.sh(4, "ops/node join %s --advertise 10.0.0.4" % token)
     site.wait_healthy(1, [1, 2, 3, 4])
     site.sh(2, "systemctl stop tidemark-etcd")
-    assert "etcd member tidemark-10.0.0.2 (https://10.0.0.2:7147) is down: start it" in " ".join(
+    assert "etcd member tidemark-10.0.0.2 (https://10.0.0.2:7147) is down" in " ".join(
         site.status(1)["why"])
     wait_for_metric(site, 1, "tidemark_etcd_members_silent 1")
     site.sh(2, "systemctl start tidemark-etcd")
@@ -339,7 +339,7 @@ def test_a_machine_changes_its_address(make_site):
             site.status(1)["why"]):
         assert time.monotonic() < end, site.status(1)["why"]
         time.sleep(0.5)
-    assert "they can reach it at 192.168.77.3:" in " ".join(site.status(3)["why"])
+    assert "from other nodes at its address 192.168.77.3:" in " ".join(site.status(3)["why"])
     site.sh(3, change % "10.0.0.3" + "systemctl restart tidemarkd")
     s = site.wait_healthy(1, [1, 2, 3], MEMBER_LIMIT)
 

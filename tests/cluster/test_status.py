@@ -6,7 +6,7 @@ import time
 import pytest
 
 from status_mock import partition, show
-from tidemark import cluster_state, cluster_wait, node_reports
+from tidemark import cluster_state, cluster_wait, figures, node_reports, troubles
 from tidemark.health_advice import Commands
 
 
@@ -73,8 +73,7 @@ def test_a_line_that_is_cut_makes_no_node_dead(cut_line):
     nodes = node_reports.known_to(cut_line)
     assert [n["state"] for n in nodes] == ["up", "up", "up"]
     said, _ = cluster_state.status({"nodes": nodes, "etcd": []})
-    assert said["why"] == ["node 1 and node 2 cannot reach each other, but node 3 can reach both: "
-                           "check the network link"]
+    assert said["why"] == ["node 1 and node 2 cannot reach each other, but node 3 can reach both"]
 
 
 def test_what_is_wrong_is_said_with_the_command_that_mends_it(cut_line):
@@ -83,7 +82,7 @@ def test_what_is_wrong_is_said_with_the_command_that_mends_it(cut_line):
     assert json.loads(r.stdout.splitlines()[-1])["healthy"] is False  # programs rely on it
     assert ": 1 problem\n" in r.stderr and "user impact" in r.stderr
     assert "cannot reach each other, but node 3 can reach both, since" in r.stderr
-    assert "(1 minute): check the network link" in r.stderr
+    assert "(1 minute)\n" in r.stderr
     assert "action       check that ports 7143 to 7148 are open" in r.stderr
     assert re.search(r"\n +2  up +1 +2 +10\.0\.0\.2\n", r.stderr)
     assert "\x1b" not in r.stderr
@@ -100,7 +99,7 @@ def test_a_node_that_is_down_is_named_with_the_time(says):
     r = show(says({"/cluster": own, "/cluster/reach": {"nodes": []}}))
     assert "problem  node 2 is down" in r.stderr and "(2 hours)" in r.stderr
     assert "ops/node restart     # on the machine of node 2" in r.stderr
-    assert "ops/node remove --lost 2" in r.stderr
+    assert r.stderr.index("check cluster.advertise") < r.stderr.index("ops/node remove --lost 2")
 
 
 def test_an_upgrade_that_was_not_finished_is_named(says):
@@ -120,17 +119,42 @@ def test_an_upgrade_that_was_not_finished_is_named(says):
     ("cluster", "up paused up", "ops/x resume --dir /c --etcd 2"),
     ("node", "up down up", "systemctl restart tidemark-etcd     # on 192.0.2.2")])
 def test_the_advice_names_the_etcd_member_that_is_down(says, kind, states, action):
-    from tidemark import troubles
     members = [{"id": i, "client": "https://192.0.2.%d:2379" % i, "state": state}
                for i, state in enumerate(states.split(), 1)]
     said = {"node": 1, "nodes": [], "coordinator": {"health": "silent"}}
     cluster = cluster_state.Cluster({"nodes": [{"id": 1, "admin": says(said)}], "etcd": members})
     found = troubles.troubles_of(cluster, Commands(kind, "ops/x", "/c"))
-    assert [t.do for t in found if "etcd" in t.what] == [action, action]
+    assert [t.do.splitlines()[0] for t in found if "etcd" in t.what] == [action, action]
+
+
+@pytest.mark.parametrize("name, state, what, alternative", [
+    ("tidemark-b", "down", "etcd member tidemark-b (https://b:7147) is down",
+     "ops/x remove --lost ID"),
+    ("witness-b", "down", "etcd member witness-b (https://b:7147) is down", "join a new witness"),
+    ("tidemark-b", "up", "etcd has 1 of 3 members", "ops/x etcd ")])
+def test_the_advice_explains_how_to_replace_an_etcd_member(
+        name: str, state: str, what: str, alternative: str) -> None:
+    report = {"nodes": [], "coordinator": {"members_wanted": 3}}
+    cluster = cluster_state.Cluster({"nodes": [{"id": 1, "report": report}], "etcd": [
+        {"id": name, "client": "https://b:7147", "state": state}]})
+    first, *_ = troubles.troubles_by(cluster, "etcd_whole", Commands("node", "ops/x"))
+    assert first.what == what and first.do.splitlines()[1].startswith(alternative)
+
+
+def test_an_etcd_member_beyond_a_broken_link_is_not_called_down(cut_line: str) -> None:
+    cluster = cluster_state.Cluster({"nodes": node_reports.known_to(cut_line), "etcd": [
+        {"id": "b", "client": "https://b:7147", "state": "down"}]})
+    _, effect = troubles.troubles_of(cluster, Commands())
+    assert effect.follows and effect.what.endswith("(https://b:7147) is not reachable from here")
+
+
+def test_a_joining_node_that_hears_no_other_gets_advice() -> None:
+    rows = [dict(row(n), here=n == 1, address="10.0.0.%d:7143" % n) for n in (1, 2)]
+    why = wait({"nodes": [{"id": 1, "report": {"nodes": rows}}]}, "joined", 0)
+    assert "at its address 10.0.0.1:7143; check that ports 7143 to 7148 are open" in why
 
 
 def test_what_will_be_wrong_is_said_in_time():
-    from tidemark import figures, troubles
     text = """\
 tidemark_certificate_expiry_time_seconds{use="clients"} %d
 tidemark_disk_free_bytes 5

@@ -4,15 +4,19 @@ what may be asked about it.
 The processes are a JSON object {"nodes":[..],"etcd":[..]}, with nodes as in node_reports.py. A
 question is a word of QUESTIONS, perhaps with numbers (`off:2`); its answer are the reasons why it
 is not so.
+
+The server makes most of the CHECKS too, but they stay here because `healthy` and `why` must be
+right without its page /cluster/health, which a node lacks if it is down, has a hanging event loop
+or is older than 0.12.0, and which misses the reports of the nodes that it cannot reach. They only
+state what is wrong; the advice is in health_advice.json.
 """
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from typing import Any, Optional
 
 from tidemark import probes
-from tidemark.etcd import WITNESS_PREFIX
+from tidemark.health_advice import Commands
 from tidemark.node_reports import Json, ask, ask_all
 
 Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, and why
@@ -224,7 +228,7 @@ class Cluster:
             if {a, b} & (self.away() | alone):
                 continue
             both = [str(n) for n in silent if n not in (a, b) and not {a, b} & silent[n]]
-            yield "node %d and node %d cannot reach each other%s: check the network link" % (
+            yield "node %d and node %d cannot reach each other%s" % (
                 a, b, both and ", but node %s can reach both" % " and ".join(both) or ""), None, ""
 
     def no_answer_at(self, node: Json) -> str:
@@ -232,9 +236,7 @@ class Cluster:
         if self.rows.get(node["id"], {}).get("replaced"):
             return ": another node at its address is replacing it"
         address = self.rows.get(node["id"], {}).get("address", "")
-        return ": no response from %s. If the node is running, check its cluster.advertise " \
-            "setting and the firewall rules for the cluster ports" % address \
-            if "host" in node and address else ""
+        return ": no response from %s" % address if "host" in node and address else ""
 
     def reached(self) -> Iterator[Reason]:
         """A node that is heard and does not answer has told the others a wrong address, or a
@@ -245,8 +247,7 @@ class Cluster:
                 if row["state"] != "removed" and row["here"] and not row.get("reached", True):
                     lost.setdefault((row["id"], row["address"]), []).append(str(n))
         for (node, address), by in lost.items():
-            yield "node %d cannot be reached from node %s at %s: check its cluster.advertise " \
-                "setting and the firewall rules for the cluster ports" % \
+            yield "node %d cannot be reached from node %s at %s" % \
                 (node, ", ".join(by), address), None, ""
 
     def is_reached(self) -> Iterator[Reason]:
@@ -259,9 +260,8 @@ class Cluster:
             rows = [r for r in said.get("nodes", []) if r["state"] != "removed"]
             address = next((r["address"] for r in rows if r["id"] == n), "")
             if len(rows) > 1 and not any(r["here"] for r in rows if r["id"] != n):
-                yield "node %d receives no heartbeats from other nodes. If they are running, " \
-                    "check that they can reach it at %s (cluster.advertise) and that the cluster " \
-                    "ports are open" % (n, address), None, ""
+                yield "node %d receives no heartbeats from other nodes at its address %s" % \
+                    (n, address), None, ""
 
     def etcd_whole(self) -> Iterator[Reason]:
         """Etcd goes on without some of its members, but not without one more."""
@@ -270,20 +270,14 @@ class Cluster:
             state = e.get("state", "up")
             if state == "joining":
                 yield "a new etcd member is joining at %s" % e["client"], None, ""
-            elif state != "up" and str(e["id"]).startswith(WITNESS_PREFIX):
-                yield "etcd member %s (%s) is %s: start it, or join a new witness to replace it. " \
-                    "The cluster needs an etcd quorum to fail over" % \
-                    (e["id"], e["client"], state), None, ""
             elif state != "up":
-                yield "etcd member %s (%s) is %s: start it, or remove its node if the machine is " \
-                    "permanently lost. The cluster needs an etcd quorum to fail over" % \
-                    (e["id"], e["client"], state), None, ""
+                if state == "down" and any(self.connected()):  # It may run beyond the broken link.
+                    state = "not reachable from here"
+                yield "etcd member %s (%s) is %s" % (e["id"], e["client"], state), None, ""
         wanted = max((int(s.get("coordinator", {}).get("members_wanted", 0))
                       for s in self.said.values()), default=0)
         if members and len(members) < wanted:
-            yield "etcd has %d of %d members: another machine should become a member within two " \
-                "minutes. If none does, run `%s etcd` on a machine that is not an etcd member" % \
-                (len(members), wanted, os.environ.get("ME", "ops/node")), None, ""
+            yield "etcd has %d of %d members" % (len(members), wanted), None, ""
 
     def undivided(self) -> Iterator[Reason]:
         sources = (self.processes, *(s.get("coordinator", {}) for s in self.said.values()))
@@ -302,7 +296,7 @@ class Cluster:
         least = self.figure("min_insync", 1)
         for p in self.partitions:
             if p["leader"] and len(self.holders(p)) < least and p.get("growing"):
-                yield "not redundant yet", p, "changes are stored on only %d disk%s; add a node" % \
+                yield "not redundant yet", p, "changes are stored on only %d disk%s" % \
                     (len(self.holders(p)), "s" * (len(self.holders(p)) > 1))
 
     def redundant(self) -> Iterator[Reason]:
@@ -315,7 +309,8 @@ class Cluster:
 
     def joined(self) -> Iterator[Reason]:
         """With too few nodes for a change, nothing is to be waited for."""
-        yield from self.is_reached()
+        for what, _, _ in self.is_reached():  # `join` prints only this line
+            yield "%s; %s" % (what, Commands().advice("is_reached").splitlines()[0]), None, ""
         if len(self.members()) >= self.figure("min_insync", 1):
             yield from self.writable()
 

@@ -29,9 +29,12 @@ class Commands:
     directory: str = ""  # of ops/cluster or ops/run
 
     def advice(self, check: str, node: int = 0, case: str = "advice", **known: str) -> str:
-        """Returns one alternative on each line. `known` overrides words of the table."""
+        """Returns one alternative on each line. `known` overrides words of the table, and is
+        inserted unchanged."""
         text = "\n".join(CHECKS[check][case])
         for word, kinds in TABLE["words"].items():
-            text = text.replace("{%s}" % word, known.get(word, kinds.get(self.kind, kinds["node"])))
-        return (with_local_names(text).replace("{id}", str(node or "ID")).replace("{me}", self.me)
+            if word not in known:
+                text = text.replace("{%s}" % word, kinds.get(self.kind, kinds["node"]))
+        text = (with_local_names(text).replace("{id}", str(node or "ID")).replace("{me}", self.me)
                 .replace("{dir}", shlex.quote(self.directory)))
+        return re.sub(r"\{(\w+)\}", lambda found: known.get(found[1], found[0]), text)

@@ -22,8 +22,8 @@ from tidemark.options import Display
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (Trouble, backup_of, encryption_of, reported_problems, soon_of,
-                               trouble_of, troubles_of, undiagnosed, upgrade_of)
+from tidemark.troubles import (Trouble, abandoned_of, backup_of, encryption_of, reported_problems,
+                               soon_of, trouble_of, troubles_of, undiagnosed, upgrade_of)
 
 WATCH_SECONDS = 2
 PROBES_SECONDS = 3
@@ -77,9 +77,7 @@ class Look:
         """No node can diagnose these, because only root reads the backup directory."""
         found = {share.path: share for node, at in self.admins.items() if node in self.cluster.said
                  for share in abandoned.find_abandoned(Admin(at, seconds=PROBES_SECONDS)) or []}
-        return [Trouble(abandoned.describe(share),
-                        "None, but they never expire, and may contain erased accounts.",
-                        abandoned.forget_command(share), soon=True) for share in found.values()]
+        return [abandoned_of(share) for share in found.values()]
 
     def add_figures(self) -> tuple[list[Trouble], dict[int, Figures]]:
         """For people: troubles, and metrics of the nodes that can be asked."""

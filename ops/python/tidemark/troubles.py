@@ -13,8 +13,11 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from tidemark import probes
+from tidemark.backup import abandoned
+from tidemark.backup.vault import Share
 from tidemark.cluster_state import Cluster, lines
 from tidemark.encryption import LocalEncryption
+from tidemark.etcd import WITNESS_PREFIX
 from tidemark.figures import Figures, value
 from tidemark.health_advice import CHECKS, Commands, with_local_names
 from tidemark.node_reports import Json
@@ -76,7 +79,6 @@ def troubles_of(cluster: Cluster, commands: Commands) -> list[Trouble]:
     effects = [t for check in found if check in follow for t in found[check]]
     for t in effects:
         t.follows = bool(causes)
-        t.what = re.sub(r" is down: start it.*", " is not reachable from here", t.what)
     return causes + effects + [t for check in found if check not in CAUSES | follow
                                for t in found[check]]
 
@@ -111,6 +113,8 @@ def start_action(cluster: Cluster, commands: Commands, node: int) -> str:
         return commands.advice("running", node, "if_paused")
     if commands.kind == "node" and is_stranded(cluster):
         return commands.advice("running", node, "if_stranded")
+    if any(n["id"] == node and "host" in n for n in cluster.processes["nodes"]):
+        return commands.advice("running", node, "if_remote")
     return commands.advice("running", node)
 
 
@@ -123,6 +127,9 @@ def etcd_action(cluster: Cluster, commands: Commands, check: str, problem: str) 
     """Returns the commands that start the member that the problem names, or all that are down."""
     members = cluster.processes.get("etcd", [])
     down = [m for m in members if m.get("state", "up") not in ("up", "joining")]
+    on_machines = commands.kind == "node"
+    if on_machines and problem.startswith("etcd has "):
+        return commands.advice("etcd_whole", case="if_too_few")
     if problem.startswith(("a new etcd member", "etcd has ")):
         return commands.advice("etcd_whole", case="if_joining")
     down = [m for m in down if problem.startswith("etcd member %s " % m["id"])] or down
@@ -131,6 +138,9 @@ def etcd_action(cluster: Cluster, commands: Commands, check: str, problem: str) 
     if not down:
         return commands.advice("etcd_seen", case="if_running")
     hosts = ", ".join(urlsplit(m["client"]).hostname or str(m["id"]) for m in down)
+    if on_machines and check == "etcd_whole":  # The problem names one member.
+        case = "if_witness" if str(down[0]["id"]).startswith(WITNESS_PREFIX) else "if_on_node"
+        return commands.advice("etcd_whole", case=case, host=hosts)
     each = [commands.advice("etcd_whole", 0, "if_paused" if m["state"] == "paused" else "advice",
                             member=str(m["id"]), host=hosts) for m in down]
     return "; ".join(dict.fromkeys(each))
@@ -217,6 +227,12 @@ def backup_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
         return
     what = "no new backup has completed" if at else "there is no backup"
     yield advised("backup", "%s: %s" % (name, what), commands, node, at)
+
+
+def abandoned_of(share: Share) -> Trouble:
+    trouble = advised("abandoned_backups", abandoned.describe(share), Commands())
+    trouble.do = abandoned.forget_command(share)
+    return trouble
 
 
 def encryption_of(local: LocalEncryption) -> Iterator[Trouble]:

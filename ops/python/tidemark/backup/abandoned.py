@@ -16,6 +16,7 @@ from tidemark.admin import Admin, AdminError, Json
 from tidemark.backup.audit import audit_of
 from tidemark.backup.vault import Share, Vault, sync_directory
 from tidemark.backup.words import PLACE, time_text
+from tidemark.health_advice import CHECKS, Commands
 from tidemark.machine import Machine, data_says, read, write_for_server
 from tidemark.messages import Trouble, command_of, print_json, say
 from tidemark.terminal import clean
@@ -126,14 +127,15 @@ def describe(share: Share) -> str:
 
 def forget_command(share: Share) -> str:
     directory = os.path.dirname(share.path)
-    return clean("%s %s" % (command_of("backup"), shlex.join(
-        ["--forget", share.name, *["--to", directory] * (directory != PLACE)])))
+    arguments = shlex.join([share.name, *["--to", directory] * (directory != PLACE)])
+    return clean(Commands().advice("abandoned_backups", backup_command=command_of("backup"),
+                                   subdirectory=arguments))
 
 
 def warn_of_abandoned(shares: list[Share] | None) -> None:
     for share in shares or []:
-        say("warning: %s. They never expire, and may contain erased accounts; to delete them, run "
-            "`%s`" % (describe(share), forget_command(share)))
+        say("warning: %s. %s To delete them, run `%s`" % (
+            describe(share), CHECKS["abandoned_backups"]["impact"], forget_command(share)))
 
 
 # ---- deleting them ----
