@@ -1,5 +1,6 @@
 /* fuzz_files.c: the small files of the data directory, and the files of RocksDB that we read
- * ourselves, with any contents. The target supplies the checksums that cover a whole file. */
+ * ourselves, with any contents; also the installation record and the requests to verify a copy. The
+ * target supplies the checksums that cover a whole file. */
 #include "tests/fuzz/parts.h"
 #include "tests/sim/lib/sim_process.h"
 
@@ -7,7 +8,9 @@
 #include "replication/partition/renumber_wanted.h"
 #include "replication/standby/standby_files.h"
 #include "server/admin/user.h"
+#include "server/main/installation.h"
 #include "server/main/stores_file.h"
+#include "server/main/verify_copy.h"
 #include "server/mta/mta_logins.h"
 #include "server/status/offsite_time.h"
 #include "storage/backup/data_copy.h"
@@ -17,6 +20,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/datadir/identity.h"
 #include "storage/erase/erase_aside.h"
+#include "storage/erase/erasure_file.h"
 #include "storage/kv/blob_salvage.h"
 #include "storage/kv/rocks_inventory.h"
 #include "storage/log/marks.h"
@@ -111,6 +115,31 @@ static void check_verified(struct span contents)
 	buf_free(&file);
 }
 
+/* Any record protects an empty directory (IR1), and is replaced unless it is foreign text (IR4). */
+static void check_installation(struct span contents)
+{
+	char record[PATH_MAX], empty[PATH_MAX];
+	struct config running = { .data = dir, .installation_record = record };
+	struct config unmounted = { .data = empty, .installation_record = record };
+	struct db_identity id;
+	struct buf why = { 0 };
+	int rc = identity_open(dir, PARTITIONS, &id, &why);
+
+	assert(rc == OK);
+	(void)file_join(record, dir, "installation");
+	(void)file_join(empty, dir, "empty");
+	put_file("installation", contents);
+	rc = installation_check_start(&unmounted, &why);
+	assert(rc == ERR_DENIED && g_utf8_validate_len(why.at, why.bytes, NULL));
+	if (installation_check_place(&running, &why) == OK) {
+		installation_update(&running);
+		buf_reset(&why);
+		rc = installation_check_start(&unmounted, &why);
+		assert(rc == ERR_DENIED && memmem(why.at, why.bytes, id.cluster, 8) != NULL);
+	}
+	buf_free(&why);
+}
+
 /* ---- marks ---- */
 
 static struct log_pos position_of(partition_id p)
@@ -193,7 +222,48 @@ static void check_standby_point(struct span contents)
 	arena_free(&a);
 }
 
-/* ---- data that is kept aside ---- */
+/* ---- erasure ---- */
+
+/* Appends the checksum to `contents`. Returns false if that file is refused, and otherwise what the
+ * eraser would save in *ret, without the checksum. */
+static bool rewrite_erasure(struct span contents, struct buf *ret)
+{
+	struct erasure_partition partitions[PARTITIONS] = { 0 };
+	struct erasure_state s = { .partition_count = PARTITIONS, .partitions = partitions };
+	uint8_t sum[8];
+
+	be64_put(sum, XXH3_64bits(contents.at, contents.bytes));
+	buf_put_span(ret, contents);
+	buf_put(ret, sum, sizeof(sum));
+	put_file("erasure", buf_span(ret));
+	if (!erasure_file_read(dir, &s))
+		return false;
+	erasure_file_encode(&s, ret);
+	ret->bytes -= sizeof(sum);
+	if (s.requests.count > 0) { /* The requests are written as they were read. */
+		size_t at = contents.bytes - sizeof(s.requests) - sizeof(uint64_t[PARTITIONS][2]);
+
+		assert(ret->bytes == contents.bytes);
+		assert(memcmp(ret->at + at, contents.at + at, contents.bytes - at) == 0);
+	}
+	buf_free(&s.state.next);
+	buf_free(&s.index.next);
+	return true;
+}
+
+/* What is accepted can be saved, and then stays the same. */
+static void check_erasure(struct span contents)
+{
+	struct buf once = { 0 }, twice = { 0 };
+
+	if (rewrite_erasure(contents, &once)) {
+		bool is_valid = rewrite_erasure(buf_span(&once), &twice);
+
+		assert(is_valid && span_eq(buf_span(&once), buf_span(&twice)));
+	}
+	buf_free(&once);
+	buf_free(&twice);
+}
 
 /* The first line names an item, the second is its file `unerased`, and the others are the file
  * `erasure-partitions`. Only that item is listed, and even a damaged mark blocks the erasure. */
@@ -273,6 +343,29 @@ static void check_copied(struct span contents)
 	sim_disk_free(&disk);
 }
 
+/* The input is the stdin of tidemarkd --verify-copy. Either it prints results, or one error. */
+static void check_verify_requests(struct span requests)
+{
+	if (requests.bytes == 0 || memmem(requests.at, requests.bytes, "..", 2) != NULL)
+		return; /* The names must stay within the directory. */
+	FILE *in = stdin, *out = stdout, *err = stderr;
+	char *text = g_memdup2(requests.at, requests.bytes), *printed = NULL;
+	size_t bytes = 0;
+
+	stdin = fmemopen(text, requests.bytes, "r");
+	stdout = stderr = open_memstream(&printed, &bytes);
+	int code = verify_copy_main(dir);
+
+	(void)fclose(stdin);
+	(void)fclose(stdout);
+	stdin = in;
+	stdout = out;
+	stderr = err;
+	assert((code != EXIT_SUCCESS) == g_str_has_prefix(printed, "tidemarkd: "));
+	free(printed);
+	g_free(text);
+}
+
 /* A configuration without stores does not make the node forget one that is in use. */
 static void check_stores(struct span contents)
 {
@@ -327,10 +420,19 @@ static void check_others(struct span contents)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
 	static const struct fuzz_part parts[] = {
-		{ 'n', check_node },   { 'b', check_boots },         { 'v', check_verified },
-		{ 'm', check_marks },  { 's', check_standby_point }, { 'a', check_aside },
-		{ 'l', check_blobs },  { 'c', check_copied },        { 'j', check_stores },
+		{ 'n', check_node },
+		{ 'b', check_boots },
+		{ 'v', check_verified },
+		{ 'm', check_marks },
+		{ 's', check_standby_point },
+		{ 'a', check_aside },
+		{ 'l', check_blobs },
+		{ 'c', check_copied },
+		{ 'j', check_stores },
 		{ 'o', check_others },
+		{ 'i', check_installation },
+		{ 'e', check_erasure },
+		{ 'r', check_verify_requests },
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);
