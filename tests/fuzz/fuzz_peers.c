@@ -4,6 +4,7 @@
 #include "tests/sim/lib/sim_disk.h"
 
 #include "replication/replica/replica_wire.h"
+#include "replication/standby/standby_epochs.h"
 #include "replication/standby/standby_wire.h"
 #include "replication/transport/heartbeat_state.h"
 #include "storage/base/decode.h"
@@ -123,6 +124,71 @@ static void check_standby_response(struct span in)
 	check_sealing(&tm__standby_response__descriptor, span_str("the request's nonce"), in);
 }
 
+/* The first byte is the length of a request, and the rest is the leader's row of epochs. Entries
+ * that include one also include those before it, and a new epoch changes no verdict. */
+static void check_leader_epochs(struct span in)
+{
+	if (in.bytes == 0)
+		return;
+	size_t split = MIN(1U + (uint8_t)in.at[0], in.bytes);
+	const struct epoch_pos first = { 100, UINT64_MAX };
+	struct arena a;
+
+	arena_init(&a);
+	const Tm__StandbyRequest *request =
+		decode_arena(&tm__standby_request__descriptor, &a, span_of(in.at + 1, split - 1));
+	const Tm__DirectoryRow *row = decode_arena(&tm__directory_row__descriptor, &a,
+						   span_of(in.at + split, in.bytes - split));
+	const Tm__DirectoryRow *next = epochs_add(row, first, &a);
+
+	assert(epochs_last(next) == first.epoch);
+	for (size_t i = 0; request != NULL && i < request->n_reads; i++) {
+		struct epoch_pos seen = { request->reads[i]->seen_seq,
+					  request->reads[i]->seen_epoch };
+		struct epoch_pos earlier = { seen.seq / 2, seen.epoch };
+		bool includes = epochs_include(row, first.seq - 1, seen);
+
+		assert(!includes || epochs_include(row, first.seq - 1, earlier));
+		assert(includes == epochs_include(next, first.seq, seen) ||
+		       seen.epoch == first.epoch || next->epochs->n_ids == EPOCHS_MAX);
+	}
+	arena_free(&a);
+}
+
+/* The standby sees a response's answers, and then its point. A point that it follows becomes the
+ * newest entry that it knows of. */
+static void follow_point(const Tm__StandbyResponse *r, struct arena *a)
+{
+	struct epoch_pos *seen = arena_zalloc(a, r->point->n_seqs * sizeof(*seen));
+
+	for (size_t i = 0; i < r->n_answers; i++) {
+		const Tm__StandbyAnswer *answer = r->answers[i];
+
+		if (answer->partition < r->point->n_seqs)
+			(void)epoch_pos_advance(&seen[answer->partition],
+						(struct epoch_pos){ answer->seq, answer->epoch });
+	}
+	if (epochs_contradict_point(r->point, seen) || !epochs_accept_point(r->point, seen))
+		return;
+	for (unsigned i = 0; i < r->point->n_seqs; i++) {
+		struct epoch_pos at = epoch_pos_of_point(r->point, i);
+
+		assert(seen[i].seq == at.seq && seen[i].epoch == at.epoch);
+	}
+}
+
+static void check_standby_epochs(struct span in)
+{
+	struct arena a;
+
+	arena_init(&a);
+	const Tm__StandbyResponse *r = decode_arena(&tm__standby_response__descriptor, &a, in);
+
+	if (r != NULL && r->point != NULL)
+		follow_point(r, &a);
+	arena_free(&a);
+}
+
 /* Stores a snapshot that arrives in pieces of `step` bytes, and reads it back. */
 static int store_snapshot_rows(struct span in, size_t step, uint64_t *ret_checksum)
 {
@@ -164,7 +230,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 	static const struct fuzz_part parts[] = {
 		{ 'h', check_heartbeat },       { 'r', check_replica_message },
 		{ 'q', check_standby_request }, { 'a', check_standby_response },
-		{ 's', check_snapshot },
+		{ 's', check_snapshot },        { 'l', check_leader_epochs },
+		{ 'e', check_standby_epochs },
 	};
 
 	run_part(parts, G_N_ELEMENTS(parts), span_of(data, bytes));
