@@ -7,9 +7,11 @@
  *	~GET /api/me                                  to the console, with its last cookie
  *	?aliases team@example.org                     a lookup of the MTA
  *	!sender=a@example.org recipient=alice         a policy request
+ *	#created the alias a for b, c                 an entry of the audit log
  *
  * Every request is answered with a status that its operation documents, and with valid JSON. The
- * console's API needs a session. No sequence of requests makes the lists unreadable. */
+ * console's API needs a session. No sequence of requests makes the lists unreadable, or keeps
+ * an erasure from redacting the audit log. */
 #include "tests/fuzz/parts.h"
 #include "tests/sim/lib/sim_loop.h"
 #include "tests/unit/fake_conn.h"
@@ -19,16 +21,22 @@
 
 #include "server/admin/exchange.h"
 #include "server/admin/routes/api.h"
+#include "server/admin/routes/saved_settings.h"
 #include "server/config/config.h"
 #include "server/console/console.h"
 #include "server/console/console_routes.h"
 #include "server/dialog/dialog.h"
 #include "server/dialog/meters.h"
+#include "server/front/ask.h"
 #include "server/http/http_parse.h"
+#include "server/jobs/audit_redaction.h"
 #include "server/keys/domain_keys.h"
 #include "server/mta/mta.h"
+#include "storage/base/audit_id.h"
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
+#include "storage/change/domain_rows.h"
 #include "storage/mail/decode.h"
 
 #include <assert.h>
@@ -76,6 +84,17 @@ const char *__wrap_sieve_extensions(const struct sieve *s)
 {
 	(void)s;
 	return "fileinto";
+}
+
+/* The real one blocks. A request gets here after its body has been accepted. */
+Tm__Outcome __wrap_domain_keys_find(struct domain_keys *k, const char *name, struct arena *a,
+				    const Tm__DomainRow **ret)
+{
+	(void)k;
+	(void)name;
+	(void)a;
+	(void)ret;
+	return TM__OUTCOME__NO_ACCOUNT;
 }
 
 /* The standby's routes refer to these, which would link the real connections. */
@@ -148,10 +167,11 @@ static int start_scrub(void *data, uint32_t node)
 /* ---- the site ---- */
 
 /* These handlers block their thread until a loop answers, which one thread cannot simulate.
- * fuzz_credentials.c has the certificates. */
+ * fuzz_credentials.c has the certificates. saved_dkim_put() checks its body first. */
 static bool is_blocking(const struct operation *o)
 {
-	return g_regex_match_simple("^/standby|/dkim|/dns|/certificates", o->path, 0, 0);
+	return o->run != saved_dkim_put &&
+	       g_regex_match_simple("^/standby|/dkim|/dns|/certificates", o->path, 0, 0);
 }
 
 static void prepare_once(void)
@@ -233,6 +253,8 @@ static void open_site(void)
 	world_begin();
 	(void)world_append("INBOX", "", "From: Ann <ann@example.org>\r\nSubject: Hi\r\n\r\nHi\r\n");
 	(void)workpool_open("keygen", 1, 1, &site.keys.generator); /* It never runs. */
+	site.collects_pools = true;
+	(void)workpool_open("keys", 1, 1, &site.keys.requests);
 	open_ports(play_node_front(0));
 	site.mta = mta_create(config.data, site.admin.options.metrics);
 }
@@ -242,6 +264,7 @@ static void close_site(void)
 	exchanges_close(&site.admin.exchanges);
 	exchanges_close(&site.console.exchanges);
 	workpool_close(&site.keys.generator);
+	workpool_close(&site.keys.requests);
 	play_office_close();
 	play_node_end();
 	console_free(&site.gate);
@@ -435,6 +458,58 @@ static void add_field(struct buf *fields, struct span field)
 	g_free(text);
 }
 
+/* ---- the audit log ---- */
+
+/* Like the server's own sentences, the stored one is valid UTF-8 of a limited length. */
+static void store_audit_text(struct span text, unsigned number)
+{
+	struct ask *a = ask_new(play_node_loop(0));
+	Tm__AuditEntry e = TM__AUDIT_ENTRY__INIT;
+	char *valid = g_utf8_make_valid(text.at, (gssize)text.bytes), domain[] = "example.org";
+
+	e.id = audit_id_at((int64_t)clock_real_us()) + number;
+	e.domain = domain;
+	e.text = arena_strdup(ask_arena(a), utf8_cut(span_str(valid), AUDIT_TEXT_MAX_BYTES));
+	ask_op(a, domain_home(ask_arena(a), domain), TM__OP__WHAT_NOTE_AUDIT)->note_audit->entry =
+		arena_copy_message(ask_arena(a), &e.base);
+	ask_send_op(a, NULL, NULL);
+	run_until_idle();
+	g_free(valid);
+}
+
+/* No account or alias can have the name "deleted user", so no list of targets retains it. */
+static void on_redacted_entries(void *is_checked, struct ask *a, const Tm__ReadFrame *f)
+{
+	(void)a;
+	for (size_t i = 0; i < f->n_audit; i++) {
+		assert(g_utf8_validate(f->audit[i]->text, -1, NULL));
+		assert(f->audit[i]->account[0] != '\0' ||
+		       !g_regex_match_simple("^created the alias .* for .*, deleted user(, |\\z)",
+					     f->audit[i]->text, 0, 0));
+	}
+	*(bool *)is_checked = f->outcome == TM__OUTCOME__DONE;
+}
+
+static void on_redaction_ended(void *is_checked, bool is_complete)
+{
+	struct ask *a = ask_new(play_node_loop(0));
+	Tm__Read *read = ask_read(a, NULL, TM__READ__WHAT_AUDIT_SCAN);
+
+	assert(is_complete);
+	read->audit_scan->below = UINT64_MAX;
+	read->audit_scan->limit = AUDIT_PAGE_MAX;
+	ask_send_read(a, on_redacted_entries, is_checked);
+}
+
+static void check_redaction(void)
+{
+	bool is_checked = false;
+
+	audit_redaction_run(play_node_front(0), 0, on_redaction_ended, &is_checked);
+	run_until_idle();
+	assert(is_checked);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
 	static const char *const lists[] = { "GET /accounts", "GET /aliases", "GET /domains",
@@ -458,11 +533,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 			send_lookup(tail);
 		} else if (line.at[0] == '!') {
 			send_policy_request(tail);
+		} else if (line.at[0] == '#') {
+			store_audit_text(tail, i);
 		} else {
 			(void)send_line(line, buf_span(&fields));
 			buf_reset(&fields);
 		}
 	}
+	check_redaction();
 	for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
 		int status = send_line(span_str(lists[i]), span_str(""));
 

@@ -1,11 +1,13 @@
 /* fuzz_credentials.c: what users present or upload to prove who they are: certificates and their
- * keys, the codes of a second factor, new passwords, and a standby's token. */
+ * keys, DKIM keys, the codes of a second factor, new passwords, and a standby's token. */
 #include "tests/fuzz/parts.h"
 
 #include "replication/standby/standby_link.h"
+#include "server/admin/reports/row_json.h"
 #include "server/auth/weak_password.h"
 #include "server/keys/key_material.h"
 #include "server/net/tls_bundle.h"
+#include "storage/base/encode.h"
 #include "storage/change/second_factor.h"
 
 #include <assert.h>
@@ -106,6 +108,28 @@ static void check_edited_pem(struct span edit)
 	g_free(valid);
 }
 
+/* ---- DKIM keys ---- */
+
+/* A row that is accepted yields JSON with the same row. fuzz_admin.c has the route's checks. */
+static void check_dkim_row(struct span text)
+{
+	json_t *j = json_loadb(text.at, text.bytes, 0, NULL);
+	struct arena a;
+
+	arena_init(&a);
+	const ProtobufCMessage *row = row_from_json(&tm__dkim_row__descriptor, j, &a);
+
+	if (row != NULL) {
+		json_t *written = row_to_json(row);
+		const ProtobufCMessage *again = row_from_json(row->descriptor, written, &a);
+
+		assert(again != NULL && span_eq(encode_arena(&a, row), encode_arena(&a, again)));
+		json_decref(written);
+	}
+	arena_free(&a);
+	json_decref(j);
+}
+
 /* ---- a second factor ---- */
 
 /* Each line is a code. Only the valid ones are accepted, each at most once. The secret and the time
@@ -179,7 +203,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
 	static const struct fuzz_part parts[] = {
 		{ 'h', check_host_names }, { 'e', check_edited_pem },    { 'c', check_codes },
-		{ 'p', check_password },   { 't', check_standby_token },
+		{ 'p', check_password },   { 't', check_standby_token }, { 'd', check_dkim_row },
 	};
 
 	run_part(parts, G_N_ELEMENTS(parts), span_of(data, bytes));
