@@ -237,8 +237,6 @@ def server_that_keeps(days_ahead, options="keep-deleted: 14d, deleted-folder: Lo
         s.remove()
 
 
-@pytest.mark.slow
-@pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
 def test_the_check_finds_a_folder_that_is_newer_than_other_accounts():
     s = Server(extra="partitions: 1\n").start()
     try:
@@ -255,6 +253,8 @@ def test_the_check_finds_a_folder_that_is_newer_than_other_accounts():
         s.remove()
 
 
+@pytest.mark.slow
+@pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
 def test_the_configuration_gives_it_to_all_and_it_is_emptied():
     with server_that_keeps(16) as s:
         s.admin.add("joe", "pw")
