@@ -8,6 +8,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import yaml
 
 from lib.server import ROOT, binary
 from tidemark import programs
@@ -41,6 +42,51 @@ def test_the_package_advises_a_witness_to_restart(tmp_path):
     (tmp_path / "etc/tidemark").mkdir(parents=True)
     (tmp_path / "etc/tidemark/witness.yaml").touch()
     assert "tidemark node restart" in advice() and "node init" not in advice()
+
+
+def configure_package(root):
+    """Runs postinst as at an upgrade. Its calls of install(1) appear in the output."""
+    return run_below(root, OPS / "install.d/debian/postinst", "configure", "0.14.0",
+                     programs_by_name={"id": "", "install": 'echo install "$@"; mkdir -p "${!#}"'})
+
+
+def test_an_upgrade_creates_the_directory_of_the_installation_record_once(tmp_path):
+    call = "install -d -o tidemark -g tidemark -m 700 %s/var/lib/tidemark-installation" % tmp_path
+    assert call in configure_package(tmp_path).splitlines()
+    assert "install -d" not in configure_package(tmp_path)
+
+
+@pytest.mark.parametrize("key", ["installation-record", "installation_record"])
+def test_an_upgrade_suggests_the_record_to_a_configuration_that_lacks_it(tmp_path, key):
+    hint = "installation-record: /var/lib/tidemark-installation/record"
+    assert hint not in configure_package(tmp_path)
+    config = tmp_path / "etc/tidemark/tidemarkd.yaml"
+    config.parent.mkdir(parents=True)
+    config.write_text("data: /var/lib/tidemark\n")
+    output = configure_package(tmp_path)
+    assert hint in output and str(config) in output
+    assert config.read_text() == "data: /var/lib/tidemark\n"
+    config.write_text("%s: /srv/record\n" % key)
+    assert hint not in configure_package(tmp_path)
+
+
+@pytest.mark.parametrize("project, count", [("one-node", 1), ("three-nodes", 3)])
+def test_compose_stores_each_installation_record_apart_from_the_data(project, count):
+    def volume_of(node, path):
+        """Returns the innermost volume that contains the path, which must be writable."""
+        mounts = [m for m in (v.split(":") for v in node["volumes"]) if path.is_relative_to(m[1])]
+        assert mounts, "%s is on no volume" % path
+        name, _, *flags = max(mounts, key=lambda m: len(m[1]))
+        assert "ro" not in flags
+        return name
+    option = "TIDEMARKD_INSTALLATION_RECORD"
+    record, = re.findall("^%s=(.+)" % option, (OPS / "containers/options.env").read_text(), re.M)
+    services = yaml.safe_load((OPS / "containers" / project / "compose.yaml").read_text())
+    nodes = [s for s in services["services"].values() if s.get("command") == ["start-node"]]
+    assert len(nodes) == count
+    assert all("../options.env" in n["env_file"] and option not in n["environment"] for n in nodes)
+    volumes = [volume_of(n, Path(path)) for n in nodes for path in (record, "/var/lib/tidemark")]
+    assert len(set(volumes)) == len(volumes), volumes
 
 
 @pytest.mark.parametrize("joined, state", [([], "new"), (["a"], "new"), (["a", "b"], "existing")])
