@@ -194,7 +194,8 @@ class Run:
 
 
 class OneNodeRun(Run):
-    TOOLS = ("check", "start", "backup", "scrub", "put_back", "erase", "restore", "finish")
+    TOOLS = ("check", "rescue", "start", "backup", "scrub", "put_back", "erase", "restore",
+             "finish")
     # There is no "snapshot", because a standalone server has no replica to send one to.
 
     def __init__(self, *args):
@@ -205,6 +206,30 @@ class OneNodeRun(Run):
 
     def check(self):
         self.is_called_consistent = self.run_check().returncode == 0
+
+    def rescue(self):
+        """Rescues the directory into a server that has its accounts, but none of its mail."""
+        if self.row.cost is Cost.NOTHING:
+            return
+        before = fingerprint(self.site.data)
+        with self.site.without_mail() as server:
+            port = server.ports["imap"]
+            done = run_tool("rescue", self.site.data, "--work", self.folder,
+                            "--admin", address(server.admin), "--server", "127.0.0.1:%d" % port)
+            lacking = sample_mail.not_copied(port, self.site.messages)
+        changed = changes(before, fingerprint(self.site.data))
+        assert not changed, "it has changed %s" % changed
+        assert done.returncode in (0, 1) and "Traceback" not in done.stderr, done.stderr
+        assert not (done.returncode == 0 and lacking), "success, but it lacks %s" % lacking
+        result = json.loads(done.stdout or "{}")
+        if not result or result["unread"]:
+            assert self.site.data in done.stderr, "it does not name the directory: " + done.stderr
+            assert self.row.may_refuse or self.row.cost is not Cost.BODIES, done.stderr
+            return
+        assert {m.account for m in lacking} <= set(result["problems"]), (lacking, done.stderr)
+        if self.row.cost is Cost.BODIES:
+            assert lacking <= self.in_file, "it lacks intact messages: %s\n%s" % (
+                lacking - self.in_file, done.stderr)
 
     def start(self):
         before = fingerprint(self.site.data)

@@ -4,6 +4,7 @@
     stopped  after more messages and a backup; the logs are truncated
     killed   after the last messages, which are only in the logs and in bulk/
 """
+import contextlib
 import itertools
 import os
 import re
@@ -182,6 +183,19 @@ class OneNode(Site):
         if self.folder:
             self.server.remove()
         super().remove()
+
+    @contextlib.contextmanager
+    def without_mail(self):
+        """Yields another server with the same accounts, whose users have deleted all mail."""
+        server = Server(extra="partitions: 2\n")
+        try:
+            replace(server.data, self.saved_data("older"))
+            server.start()
+            for account in self.accounts:
+                sample_mail.expunge_all(server.ports["imap"], account)
+            yield server
+        finally:
+            server.remove()
 
     def mark_restored(self):
         subprocess.run([*self.server.command(), "--restored"], check=True, capture_output=True)

@@ -46,6 +46,26 @@ def append(port, account, sizes):
     return added
 
 
+def expunge_all(port, account):
+    with login(port, account) as c:
+        for command in "SELECT INBOX", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "EXPUNGE":
+            c.okay(command)
+
+
+def not_copied(port, messages):
+    """Returns the messages that a server lacks, whatever their UIDs are there. Fails if it has
+    other bytes or flags, or a message twice."""
+    lacking = {(m.account, m.text): m for m in messages}
+    for account in sorted({m.account for m in messages}):
+        with login(port, account) as c:
+            c.okay("EXAMINE INBOX")
+            for uid, found in c.okay("UID FETCH 1:* (FLAGS BODY.PEEK[])").by_uid().items():
+                m = lacking.pop((account, found["BODY[]"]), None)
+                assert m, "UID %d of %s has other bytes, or is a duplicate" % (uid, account)
+                assert "\\Flagged" in found["FLAGS"], "%s has lost its flag" % (m,)
+    return set(lacking.values())
+
+
 class Unavailable(Exception):
     """The server has admitted that it cannot serve the request."""
 

@@ -38,7 +38,7 @@ class RunWithStandby(OneNodeRun):
         assert (done := self.run_check()).returncode == 0, done.stderr
 
 
-@cases("one_node", only=lambda row: row.cost is Cost.BODIES)
+@cases("one_node", ci=["bulk_oldest-flipped"], only=lambda row: row.cost is Cost.BODIES)
 def test_no_body_stays_lost(one_node, row, damage, tmp_path):
     standby = Site()
     try:
