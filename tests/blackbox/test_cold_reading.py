@@ -130,6 +130,8 @@ def pop(cold):
     return p
 
 
+# The tests that count requests must precede those that make reads fail, because the node verifies
+# a suspect pack in the background about a second later.
 def test_lists_need_no_store(cold):
     c = cold.c
     found = c.okay("UID FETCH 1:* (FLAGS RFC822.SIZE ENVELOPE BODYSTRUCTURE PREVIEW "
@@ -165,6 +167,13 @@ def test_bodies_take_few_requests(cold):
     bob.select("Other Users/ann/INBOX")
     bob.okay("COPY 1:* INBOX")
     assert requests() == 1
+
+
+@pytest.mark.slow
+def test_a_wait_outlasts_the_deadline_of_the_router(cold):
+    cold.mock.latency, cold.c.timeout = 35, 120
+    assert bodies(cold.c.okay("UID FETCH 1 BODY.PEEK[]")) == {1: MAILS[1]}
+    assert cold.mock.requests["GET"] == 1
 
 
 def test_search_prefetches_and_a_stall_delays_nothing_else(cold):
@@ -260,7 +269,7 @@ def test_export_reports_what_it_cannot_read(cold):
 
 
 @pytest.mark.slow
-def test_a_silent_store_times_out_once_and_does_not_delay_shutdown(cold):
+def test_a_silent_store_times_out_once(cold):
     cold.restart_idle("1s")
     c = login(cold.server)
     c.select()
@@ -269,6 +278,11 @@ def test_a_silent_store_times_out_once_and_does_not_delay_shutdown(cold):
     assert is_unavailable(r) and list(bodies(r)) == [RECENT_UID]
     assert metric(cold.server, "tidemark_cold_read_seconds_count") < COUNT / 4
     cold.restart_idle()
+
+
+@pytest.mark.ci
+def test_a_shutdown_cancels_a_waiting_read_without_a_warning(cold):
+    cold.restart_idle()  # This ends the verifications that earlier tests have caused.
     c = login(cold.server)
     c.select()
     cold.mock.fail("stall")
@@ -277,10 +291,3 @@ def test_a_silent_store_times_out_once_and_does_not_delay_shutdown(cold):
     assert cold.server.stop() == 0
     assert not [line for line in cold.server.logs if "cancelled" in line]
     cold.server.start()
-
-
-@pytest.mark.slow
-def test_a_wait_outlasts_the_deadline_of_the_router(cold):
-    cold.mock.latency, cold.c.timeout = 35, 120
-    assert bodies(cold.c.okay("UID FETCH 1 BODY.PEEK[]")) == {1: MAILS[1]}
-    assert cold.mock.requests["GET"] == 1
