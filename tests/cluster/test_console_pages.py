@@ -207,7 +207,7 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     browser.see("added the domain " + domain, eva.name + " secured their account")
 
 
-@slow
+@pytest.mark.ci
 def test_a_differing_option_is_named_as_in_the_configuration(make_cluster, browser):
     cluster = make_cluster(partitions=1)
     with open(cluster.dir + "/node3/tidemarkd.yaml", "a") as f:

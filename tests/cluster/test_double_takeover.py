@@ -9,6 +9,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from lib.browser import Browser
+from lib.consoles import open_as_operator
 from lib.ports import free_ports
 from lib.standbys import run_command
 from lib.waiting import wait_until
@@ -20,6 +22,7 @@ from tidemark.messages import Trouble
 from tidemark.node import rejoin
 
 OTHER = "127.0.0.2"
+PROBLEM = "both this machine and %s have taken over" % OTHER
 
 
 @pytest.fixture
@@ -41,8 +44,9 @@ def pair(make_cluster, tmp_path):
             process.kill()
 
 
-def test_health_status_and_metrics_report_a_double_takeover(pair):
-    cluster, other = pair
+def take_over_on_both(cluster, other):
+    """Makes each etcd list the other machine as removed. Returns the key and the value that undo
+    this in `other`."""
     admin, own = cluster.admin(1), cluster.etcd()
     prefix = "/tidemark/%s/" % admin.checked("GET", "/status")["cluster"]
     row = json.loads(own.get(prefix + "node/1"))
@@ -51,12 +55,28 @@ def test_health_status_and_metrics_report_a_double_takeover(pair):
     own.put(prefix + "node/9", json.dumps(removed | {"address": OTHER + ":1,2,3"}))
     other.put(prefix + "node/1", json.dumps(removed))
     wait_until(lambda: admin.metrics()["tidemark_double_takeover"] == 1, step=0.2)
-    what = "both this machine and %s have taken over" % OTHER
-    assert (what, "problem") in [(p["what"], p["severity"])
-                                 for p in admin.checked("GET", "/cluster/health")["problems"]]
-    assert what in run_command(admin, "status", "--json").stdout
-    other.put(prefix + "node/1", json.dumps(row))
+    return prefix + "node/1", json.dumps(row)
+
+
+def test_health_status_and_metrics_report_a_double_takeover(pair):
+    cluster, other = pair
+    admin = cluster.admin(1)
+    key, value = take_over_on_both(cluster, other)
+    assert (PROBLEM, "problem") in [(p["what"], p["severity"])
+                                    for p in admin.checked("GET", "/cluster/health")["problems"]]
+    assert PROBLEM in run_command(admin, "status", "--json").stdout
+    other.put(key, value)
     wait_until(lambda: admin.metrics()["tidemark_double_takeover"] == 0, step=0.2)
+
+
+@pytest.mark.slow
+def test_the_console_shows_a_double_takeover(pair, tmp_path_factory):
+    cluster, other = pair
+    take_over_on_both(cluster, other)
+    with Browser(tmp_path_factory.mktemp("browser")) as browser:
+        open_as_operator(browser, cluster)
+        browser.see(PROBLEM[0].upper() + PROBLEM[1:])
+        assert browser.errors == []
 
 
 @pytest.mark.ci
