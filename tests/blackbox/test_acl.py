@@ -284,6 +284,20 @@ def test_anyone_and_negative_rights(own_server):
     refused(joe.cmd('SELECT "%s"' % box), "NONEXISTENT")
 
 
+@pytest.mark.ci
+@pytest.mark.tidemark_only
+def test_a_share_with_anyone_survives_retries(own_server):
+    """SETACL sends an op to every partition. The lossy route drops one frame in eight, so some ops
+    are retried after their loop has seen later ones."""
+    log_in = own_server(args=("--route", "lossy"), loops=2,
+                        extra="partitions: 64\nsharing: {anyone: everybody}\n")
+    ann, joe = log_in("ann"), log_in("joe")
+    ann.okay("SETACL INBOX anyone lr")
+    assert "Other Users/ann/INBOX" in names(joe)
+    ann.okay("DELETEACL INBOX anyone")
+    assert "Other Users/ann/INBOX" not in names(joe)
+
+
 def test_groups(people, server, new_account):
     put_into(server, new_account(), "staff")
     people.give("lr", who="$staff")
