@@ -217,6 +217,11 @@ class Postfix(Mta):
         os.utime(self.path("etc/main.cf"), (0, 0))
         return [self.root + "/usr/lib/postfix/sbin/master", "-c", self.path("etc"), "-s"]
 
+    def is_listening(self):
+        """The master opens its ports one after another, and then logs its start."""
+        assert self.process.poll() is None, self.log()
+        return "daemon started -- version" in self.log()
+
     def queued(self):
         """Messages move between the queues, so each queue is listed twice."""
         return len({name for queue in POSTFIX_QUEUES * 2
