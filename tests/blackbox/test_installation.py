@@ -16,10 +16,11 @@ from lib.standbys import LISTEN, Link, Site, run_command, standby_port
 from lib.waiting import wait_until
 from tidemark.admin import Admin
 from tidemark.backup import everything
-from tidemark.backup.abandoned import Membership, find_abandoned
+from tidemark.backup.abandoned import Membership, find_abandoned, record_directory
 from tidemark.backup.unfinished import whole_or_nothing
 from tidemark.backup.vault import Run, Share
 from tidemark.messages import Trouble
+from tidemark.offsite.copying import report_time
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -147,6 +148,12 @@ def test_a_restore_that_has_moved_some_files_can_be_repeated(tmp_path, interrupt
     with pytest.raises(Trouble, match="not empty"):
         restore("third")
     assert [p.read_text() for p in tmp_path.iterdir()] == ["second"] * 3
+
+
+def test_no_tool_writes_into_the_mount_point_of_a_missing_disk(tmp_path):
+    record_directory(str(tmp_path), mock.Mock(path="/backups"))
+    report_time(str(tmp_path), 1)
+    assert not os.listdir(tmp_path)
 
 
 def test_no_other_machine_is_asked_for_its_backups():

@@ -57,6 +57,7 @@ def write(path: str, text: str, mode: int = 0o644, group: Optional[str] = None) 
 
 def write_for_server(data: str, name: str, text: str) -> None:
     """Replaces a file in the data directory, without following the server's links as root."""
+    os.lstat(os.path.join(data, "node"))  # A mount point without its disk must stay empty.
     fd, new = tempfile.mkstemp(prefix=name + ".", dir=data)
     try:
         with open(fd, "w", encoding="utf-8") as f:
