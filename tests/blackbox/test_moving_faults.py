@@ -79,7 +79,8 @@ def test_folders_that_look_the_same(dovecot, server):
 def damage(dovecot, person, number):
     """Dovecot ends the connection where this mail is read. The name that its file had."""
     folder = os.path.join(maildir(dovecot, person), "cur")
-    good = sorted(os.listdir(folder))[number]
+    good = sorted(os.listdir(folder),  # A name begins with the seconds and microseconds, unpadded.
+                  key=lambda name: [int(n) for n in re.findall(r"\d+", name)[:2]])[number]
     bad = re.sub(r"S=\d+", "S=3", good)
     os.rename(os.path.join(folder, good), os.path.join(folder, bad))
     return os.path.join(folder, bad), os.path.join(folder, good)
