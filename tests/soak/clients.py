@@ -15,6 +15,7 @@ from lib import lmtpc, mtac
 from lib.imapc import Lit, quote
 from model import FLAGS, FOLDERS, RECOVERY, SHARED, SIZES, Place, script, token_in
 from sessions import find_uid
+from sites import COLLECT_SECONDS
 from tally import Wrong, require
 
 ADDING = {"imap-append": 6, "lmtp-deliver": 5, "lmtp-filtered": 2, "lmtp-two-recipients": 1,
@@ -257,13 +258,19 @@ class Client(threading.Thread):
     # ---- JMAP
 
     def jmap_import(self):
-        """Uploads stay for a day, so large ones would make the disk usage grow."""
+        """Uploads stay for a while, so large ones would make the disk usage grow."""
         j, place = self.jmap, self.new_place()
         message, data, kind = self.new_message(sizes=("tiny", "small", "medium", "chunked"))
+        expires = time.monotonic() + COLLECT_SECONDS
         email = {"blobId": j.upload(data), "mailboxIds": {j.folders[place.folder]: True},
                  "keywords": {FLAGS[flag]: True for flag in place.flags}}
         with self.model.changing(message, "Email/import", add=[place]):
-            j.method("Email/import", emails={"k": email})
+            try:
+                j.method("Email/import", emails={"k": email})
+            except AssertionError as e:
+                if "existing blob" in str(e) and time.monotonic() > expires:
+                    raise TimeoutError("the upload has expired") from e  # A fault must justify it.
+                raise
         self.tally.count(kind)
 
     def jmap_download(self):
