@@ -245,11 +245,43 @@ static HOT_INLINE ProtobufCMessage *take_message(struct input in,
 	return take_any(in, d);
 }
 
+/* protobuf-c accepts the number 0 for an unknown field if it is padded, but not as it writes it. A
+ * message with such a field would be unreadable once it is stored or passed on. */
+static bool has_field_zero(const ProtobufCMessage *m)
+{
+	for (unsigned i = 0; i < m->n_unknown_fields; i++)
+		if (m->unknown_fields[i].tag == 0)
+			return true;
+	for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
+		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
+		const void *member = (const char *)m + f->offset;
+		const void *quantifier = (const char *)m + f->quantifier_offset;
+		const ProtobufCMessage *const *parts = member;
+		size_t count = 1;
+
+		if (f->type != PROTOBUF_C_TYPE_MESSAGE)
+			continue;
+		if (f->label == PROTOBUF_C_LABEL_REPEATED) {
+			parts = *(const ProtobufCMessage *const *const *)member;
+			count = *(const size_t *)quantifier;
+		} else if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
+			count = *(const uint32_t *)quantifier == f->id;
+		}
+		for (size_t k = 0; k < count; k++)
+			if (parts[k] != NULL && has_field_zero(parts[k]))
+				return true;
+	}
+	return false;
+}
+
 void *decode_arena(const ProtobufCMessageDescriptor *d, struct arena *a, struct span bytes)
 {
 	const uint8_t *at = (const uint8_t *)bytes.at;
 	struct input in = { at, bytes.bytes == 0 ? at : at + bytes.bytes, a, 0 };
 	ProtobufCMessage *m = take_message(in, d);
 
-	return m != NULL ? m : protobuf_c_message_unpack(d, &a->pb, bytes.bytes, at);
+	if (m != NULL)
+		return m;
+	m = protobuf_c_message_unpack(d, &a->pb, bytes.bytes, at);
+	return m == NULL || has_field_zero(m) ? NULL : m;
 }

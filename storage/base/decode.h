@@ -7,7 +7,7 @@
 #include "storage/base/arena.h"
 
 /* Returns a message of type `d` that lives in `a` and does not refer to `bytes`, or NULL if the
- * bytes are malformed. */
+ * bytes are malformed. Unlike protobuf-c, it always refuses a field with the number 0. */
 void *decode_arena(const ProtobufCMessageDescriptor *d, struct arena *a, struct span bytes);
 
 #endif

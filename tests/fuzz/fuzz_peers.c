@@ -85,8 +85,9 @@ static void *unseal_copy(const ProtobufCMessageDescriptor *type, struct span req
 	return m;
 }
 
-/* The bytes are not authentic. As a message they decode as with protobuf-c, and survive sealing,
- * but not a changed bit or a replay in answer to another request. */
+/* The bytes are not authentic. As a message they decode as with protobuf-c, unless that cannot read
+ * its own encoding of them. They survive sealing, but not a changed bit or a replay in answer to
+ * another request. */
 static void check_sealing(const ProtobufCMessageDescriptor *type, struct span request,
 			  struct span in)
 {
@@ -98,7 +99,13 @@ static void check_sealing(const ProtobufCMessageDescriptor *type, struct span re
 	arena_init(&a);
 	const ProtobufCMessage *ours = decode_arena(type, &a, in);
 
-	assert(unseal_copy(type, request, in, &a) == NULL && (ours == NULL) == (theirs == NULL));
+	assert(unseal_copy(type, request, in, &a) == NULL && (ours == NULL || theirs != NULL));
+	if (ours == NULL && theirs != NULL) {
+		struct span again = encode_arena(&a, theirs);
+
+		assert(!protobuf_c_message_unpack(type, &a.pb, again.bytes,
+						  (const uint8_t *)again.at));
+	}
 	if (ours != NULL) {
 		standby_seal(&site_key, ours, request, &sealed);
 		const ProtobufCMessage *opened = unseal_copy(type, request, buf_span(&sealed), &a);
@@ -108,8 +115,8 @@ static void check_sealing(const ProtobufCMessageDescriptor *type, struct span re
 		assert(unseal_copy(type, span_str("another nonce"), buf_span(&sealed), &a) == NULL);
 		sealed.at[in.bytes * 7 % sealed.bytes] ^= 1;
 		assert(unseal_copy(type, request, buf_span(&sealed), &a) == NULL);
-		protobuf_c_message_free_unpacked(theirs, NULL);
 	}
+	protobuf_c_message_free_unpacked(theirs, NULL);
 	buf_free(&sealed);
 	arena_free(&a);
 }

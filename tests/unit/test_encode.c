@@ -136,6 +136,12 @@ static void expect_same_decoding(const ProtobufCMessageDescriptor *d, struct spa
 	const ProtobufCMessage *theirs =
 		protobuf_c_message_unpack(d, &a.pb, bytes.bytes, (const uint8_t *)bytes.at);
 
+	if (theirs != NULL) { /* With a field 0, it cannot read what it writes. */
+		struct span again = encode_arena(&a, theirs);
+
+		if (!protobuf_c_message_unpack(d, &a.pb, again.bytes, (const uint8_t *)again.at))
+			theirs = NULL;
+	}
 	ck_assert_int_eq(ours == NULL, theirs == NULL);
 	ck_assert(ours == NULL || span_eq(encode_arena(&a, ours), encode_arena(&a, theirs)));
 }
@@ -167,6 +173,24 @@ START_TEST(test_the_same_messages)
 }
 END_TEST
 
+START_TEST(test_a_padded_field_zero_is_refused_at_any_depth)
+{
+	const ProtobufCMessageDescriptor *d = &tm__op__descriptor;
+	uint8_t nested[16];
+	size_t at = 0;
+
+	for (uint32_t tag = TM__OP__WHAT_PUT_CHUNK << 3 | 2; tag > 0; tag >>= 7)
+		nested[at++] = (uint8_t)((tag & 0x7f) | (tag > 0x7f ? 0x80 : 0));
+	memcpy(nested + at, "\x03\x80\x00\x00", 4);
+	arena_init(&a);
+	ck_assert_ptr_null(decode_arena(d, &a, span_of(nested + at + 1, 3)));
+	ck_assert_ptr_null(decode_arena(d, &a, span_of(nested, at + 4)));
+	nested[at + 2] = 0x7f; /* an unknown field of a newer version */
+	ck_assert_ptr_nonnull(decode_arena(d, &a, span_of(nested, at + 4)));
+	arena_free(&a);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("encode");
@@ -175,6 +199,7 @@ int main(void)
 	tcase_set_timeout(t, 120);
 	tcase_add_test(t, test_the_same_bytes);
 	tcase_add_test(t, test_the_same_messages);
+	tcase_add_test(t, test_a_padded_field_zero_is_refused_at_any_depth);
 	suite_add_tcase(s, t);
 	SRunner *sr = srunner_create(s);
 	srunner_run_all(sr, CK_ENV);
