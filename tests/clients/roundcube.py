@@ -191,9 +191,14 @@ class Person:
         self.browser.execute_script("""
             rcmail.env.search_scope = 'all';
             rcmail.env.search_mods = {'*': {text: 1}};
-            $('#mailsearchform').val(arguments[0]);
-            rcmail.command('search');""", text)
+            $('#mailsearchform').val(arguments[0]);""", text)
+        self.command("search")
         self.wait_for_list()
+
+    def command(self, *words):
+        """Roundcube ignores commands while it is busy, and a timer can make it busy at any time."""
+        until(lambda: self.browser.execute_script(
+            "return !rcmail.busy && (rcmail.command(...arguments), true)", *words), LIMIT, words[0])
 
     def wait_for_list(self):
         until(lambda: not self.browser.execute_script("return rcmail.busy"), LIMIT, "a list")

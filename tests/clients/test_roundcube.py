@@ -87,8 +87,7 @@ def test_deleted_mail_comes_back_without_help(webmail, browser, account, c, fill
     ann.click("#messagelist td.subject a", "the bill")
     until(lambda: browser.execute_script("return rcmail.message_list.get_selection().length"),
           LIMIT, "a selection")
-    ann.wait_for_list()
-    browser.execute_script("rcmail.command('move', 'INBOX')")
+    ann.command("move", "INBOX")
     until(lambda: left(c) == 1, LIMIT, "moved")
     assert left(c, '"Deleted mail"') == 1
     ann.open_folder("INBOX")
