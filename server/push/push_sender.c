@@ -97,13 +97,16 @@ struct push_sender {
 
 /* ---- results ---- */
 
-static void free_post(struct message *m)
+static void free_post(struct push_post *post)
 {
-	struct push_post *post = (struct push_post *)m;
-
 	arena_wipe(&post->arena);
 	explicit_bzero(post, sizeof(*post));
 	g_free(post);
+}
+
+static void drop_post(struct message *m)
+{
+	free_post((struct push_post *)m);
 }
 
 static void deliver_result(struct message *m, void *loop)
@@ -113,13 +116,13 @@ static void deliver_result(struct message *m, void *loop)
 	(void)loop;
 	if (!atomic_load(&post->is_cancelled))
 		post->done(post->data, &post->result);
-	free_post(m);
+	drop_post(m);
 }
 
 static void return_post(struct push_sender *s, struct push_post *post)
 {
 	gauge_add(s->pending, -1);
-	post->message = (struct message){ .deliver = deliver_result, .drop = free_post };
+	post->message = (struct message){ .deliver = deliver_result, .drop = drop_post };
 	inbox_force_one(loop_inbox(post->loop), &post->message);
 }
 
@@ -381,7 +384,7 @@ struct push_post *push_send(struct push_sender *s, const struct push_message *m,
 	struct push_post *post = g_new(struct push_post, 1);
 
 	assert(m->text.bytes > 0);
-	*post = (struct push_post){ .message = { .deliver = queue_post, .drop = free_post },
+	*post = (struct push_post){ .message = { .deliver = queue_post, .drop = drop_post },
 				    .loop = l,
 				    .done = done,
 				    .data = data,
@@ -442,7 +445,7 @@ static void free_sender(struct push_sender *s)
 		finish_transfer(s, g_queue_peek_head(&s->running), CURLE_ABORTED_BY_CALLBACK);
 	for (struct push_post *post; (post = fair_next(s->queue, fair_least_busy, NULL)) != NULL;) {
 		dequeue_post(s, post);
-		free_post(&post->message);
+		free_post(post);
 	}
 	fair_free(&s->queue);
 	fair_free(&s->by_service);
