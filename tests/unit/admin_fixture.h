@@ -44,8 +44,9 @@ static struct {
 	struct read_call *histories; /* held back while `hold` is set */
 	_Atomic unsigned history_reads;
 	_Atomic unsigned history_answers;
-	char last[64];      /* op */
-	char last_read[64]; /* account */
+	_Atomic uint64_t latest_command_ms; /* of all reads: when their deadlines began */
+	char last[64];                      /* op */
+	char last_read[64];                 /* account */
 	bool right_password;
 } fake;
 
@@ -156,6 +157,7 @@ static inline void answer_read(struct loop_deferred *d)
 void router_read(struct router *r, struct read_call *c)
 {
 	(void)r;
+	fake.latest_command_ms = MAX(fake.latest_command_ms, c->command_ms);
 	if (fake.hold && c->read.what_case == TM__READ__WHAT_HISTORY) {
 		c->next = fake.histories;
 		fake.histories = c;

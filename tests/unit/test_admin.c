@@ -1,5 +1,6 @@
 /* The pages of the admin port, over real sockets. */
 #include "tests/unit/admin_fixture.h"
+#include "tests/unit/await.h"
 
 #include "server/admin/exchange.h"
 
@@ -181,7 +182,7 @@ START_TEST(clients_and_server_may_go_away_meanwhile)
 }
 END_TEST
 
-/* With _i == 1, the listener closes while the requests wait. */
+/* The wait counts toward their deadlines (O11). With _i == 1, the listener closes meanwhile. */
 START_TEST(lengthy_requests_take_turns)
 {
 	static struct message release;
@@ -199,6 +200,9 @@ START_TEST(lengthy_requests_take_turns)
 	for (int i = 0; i < 5; i++) /* Each takes the same path as the requests before it. */
 		ck_assert_int_eq(ask("GET /accounts/joe/names", NULL), 200);
 	ck_assert_uint_eq(fake.history_reads, EXCHANGE_TURNS);
+	uint64_t arrived_ms = clock_boot_ms();
+
+	await(clock_boot_ms() > arrived_ms + 20);
 	if (_i == 1)
 		admin_close(&admin);
 	release = (struct message){ .deliver = release_histories };
@@ -208,6 +212,7 @@ START_TEST(lengthy_requests_take_turns)
 	/* The loop must not stop before each history has read its events and its flags. */
 	while (fake.history_answers < 2 * fake.history_reads)
 		(void)usleep(1000);
+	ck_assert_uint_le(fake.latest_command_ms, arrived_ms);
 }
 END_TEST
 
