@@ -376,6 +376,7 @@ set(LIBS_test_s3_lifecycle tm_storage_objects)
 set(LIBS_test_store_body tm_storage_state)
 set(LIBS_test_inbox tm_storage_base)
 set(LIBS_test_loop tm_storage_base)
+set(LIBS_test_periodic tm_storage_base)
 set(LIBS_test_ask tm_storage_base)
 set(SOURCES_test_ask server/front/ask.c server/front/front.c) # the test has its own router
 set(LIBS_test_heartbeat tm_replication_transport)

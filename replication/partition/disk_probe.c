@@ -4,7 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
-#include "storage/base/thread.h"
+#include "storage/base/periodic.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -12,10 +12,9 @@
 #include <glib.h>
 #include <stdatomic.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-enum { BLOCK_BYTES = 4096, STOP_SECONDS = 2 };
+enum { BLOCK_BYTES = 4096, STOP_MILLISECONDS = 2000 };
 
 /* An operator may mount each of these separately. The search index is not needed for mail. */
 static const char *const folders[] = { ".", "log", "bulk", "state" };
@@ -24,11 +23,7 @@ enum { FOLDERS = G_N_ELEMENTS(folders) };
 struct disk_probe {
 	/* Fixed at start. */
 	char *dir;
-	pthread_t thread;
-
-	pthread_mutex_t lock; /* the next two */
-	pthread_cond_t changed;
-	bool is_stopping;
+	struct periodic *thread;
 
 	/* The thread only. */
 	int fds[FOLDERS]; /* -1: none */
@@ -130,8 +125,10 @@ static enum disk_health probe_file_systems(struct disk_probe *p)
 	return DISK_WORKING;
 }
 
-static void probe_once(struct disk_probe *p)
+static uint64_t probe_once(void *data)
 {
+	struct disk_probe *p = data;
+
 	atomic_store(&p->began_ms, clock_boot_ms());
 	enum disk_health health = probe_file_systems(p), before = atomic_load(&p->result);
 
@@ -146,41 +143,15 @@ static void probe_once(struct disk_probe *p)
 	}
 	atomic_store(&p->result, health);
 	atomic_store(&p->began_ms, 0);
-}
-
-/* Returns false if the thread has to end. */
-static bool wait_for_next_probe(struct disk_probe *p)
-{
-	struct timespec end = thread_deadline_ms(DISK_PROBE_MILLISECONDS);
-
-	pthread_mutex_lock(&p->lock);
-	while (!p->is_stopping &&
-	       pthread_cond_clockwait(&p->changed, &p->lock, CLOCK_MONOTONIC, &end) == 0)
-		;
-	bool continues = !p->is_stopping;
-
-	pthread_mutex_unlock(&p->lock);
-	return continues;
-}
-
-static void *probe_main(void *data)
-{
-	struct disk_probe *p = data;
-
-	(void)pthread_setname_np(pthread_self(), "disk-probe");
-	do
-		probe_once(p);
-	while (wait_for_next_probe(p));
-	for (size_t i = 0; i < FOLDERS; i++)
-		if (p->fds[i] >= 0)
-			(void)close(p->fds[i]);
-	return NULL;
+	return DISK_PROBE_MILLISECONDS;
 }
 
 static void probe_free(struct disk_probe *p)
 {
-	pthread_cond_destroy(&p->changed);
-	pthread_mutex_destroy(&p->lock);
+	for (size_t i = 0; i < FOLDERS; i++)
+		if (p->fds[i] >= 0)
+			(void)close(p->fds[i]);
+	periodic_free(&p->thread);
 	g_free(p->dir);
 	g_free(p);
 }
@@ -191,11 +162,10 @@ struct disk_probe *disk_probe_start(const char *dir)
 
 	assert(dir != NULL);
 	p->dir = g_strdup(dir);
-	pthread_mutex_init(&p->lock, NULL);
-	pthread_cond_init(&p->changed, NULL);
+	p->thread = periodic_new("disk-probe", probe_once, p);
 	for (size_t i = 0; i < FOLDERS; i++)
 		p->fds[i] = -1;
-	if (thread_start(&p->thread, probe_main, p) == OK)
+	if (periodic_start(p->thread) == OK)
 		return p;
 	probe_free(p);
 	return NULL;
@@ -204,20 +174,10 @@ struct disk_probe *disk_probe_start(const char *dir)
 void disk_probe_stop(struct disk_probe **pp)
 {
 	struct disk_probe *p = g_steal_pointer(pp);
-	struct timespec end;
 
-	if (p == NULL)
-		return;
-	pthread_mutex_lock(&p->lock);
-	p->is_stopping = true;
-	pthread_cond_signal(&p->changed);
-	pthread_mutex_unlock(&p->lock);
-	(void)clock_gettime(CLOCK_REALTIME, &end);
-	end.tv_sec += STOP_SECONDS;
-	if (pthread_timedjoin_np(p->thread, NULL, &end) == 0)
+	/* A thread that hangs in a write keeps its memory. */
+	if (p != NULL && periodic_stop_within(p->thread, STOP_MILLISECONDS))
 		probe_free(p);
-	else
-		(void)pthread_detach(p->thread); /* it keeps its memory */
 }
 
 /* Returns since when the probe in progress is overdue, or 0. */

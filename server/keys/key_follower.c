@@ -9,7 +9,7 @@
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/metrics.h"
-#include "storage/base/thread.h"
+#include "storage/base/periodic.h"
 #include "storage/change/domain_rows.h"
 
 #include <stdatomic.h>
@@ -31,12 +31,8 @@ struct key_follower {
 	struct directory_client *client;
 	struct certificate_expiry *expiry;
 	struct gauge *outdated;
-	pthread_t thread;
-	bool is_running;
-
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	_Atomic bool is_stopping, is_woken, is_loaded; /* set under the lock */
+	struct periodic *thread;
+	_Atomic bool is_woken, is_loaded;
 
 	/* Only the thread uses the rest. */
 	struct keyring keyring;
@@ -44,29 +40,11 @@ struct key_follower {
 	bool *is_due;       /* for each partition */
 	uint64_t announced; /* the version of the shared row */
 	uint64_t scan_due_ms;
+	uint64_t rest_end_ms;
 	bool is_unused; /* the shared row is known not to exist */
 	bool is_table_due;
 	int file_error;
 };
-
-static void raise_flag(struct key_follower *f, _Atomic bool *flag)
-{
-	(void)pthread_mutex_lock(&f->lock);
-	atomic_store(flag, true);
-	(void)pthread_cond_broadcast(&f->changed);
-	(void)pthread_mutex_unlock(&f->lock);
-}
-
-static void await_flag(struct key_follower *f, const _Atomic bool *flag, uint64_t ms)
-{
-	struct timespec until = thread_deadline_ms(ms);
-	int rc = 0;
-
-	(void)pthread_mutex_lock(&f->lock);
-	while (rc == 0 && !atomic_load(flag) && !atomic_load(&f->is_stopping))
-		rc = pthread_cond_clockwait(&f->changed, &f->lock, CLOCK_MONOTONIC, &until);
-	(void)pthread_mutex_unlock(&f->lock);
-}
 
 /* ---- one round ---- */
 
@@ -92,7 +70,7 @@ static bool scan_partitions(struct key_follower *f, bool scans_all)
 {
 	bool was_complete = keyring_is_complete(&f->keyring), is_current = true;
 
-	for (unsigned i = 0; i < f->o.partitions && !atomic_load(&f->is_stopping); i++) {
+	for (unsigned i = 0; i < f->o.partitions && !periodic_is_canceled(f->thread); i++) {
 		if (scans_all || f->is_due[i])
 			f->is_due[i] = !keyring_scan(&f->keyring, f->client, i);
 		is_current = is_current && !f->is_due[i];
@@ -151,7 +129,7 @@ static void follow_once(struct key_follower *f, struct arena *a)
 	if (f->keyring.certificates_changed)
 		publish_certificates(f);
 	if (is_current)
-		raise_flag(f, &f->is_loaded);
+		atomic_store(&f->is_loaded, true);
 	int error = f->o.dir == NULL
 			    ? 0
 			    : write_key_files(f, row->mta, is_periodic || f->file_error != 0);
@@ -163,27 +141,27 @@ static void follow_once(struct key_follower *f, struct arena *a)
 	gauge_set(f->outdated, !is_current || error != 0);
 }
 
-static void *follow_keys(void *data)
+static uint64_t follow_keys(void *data)
 {
 	struct key_follower *f = data;
+	uint64_t now_ms = clock_boot_ms();
+	struct arena a;
 
-	(void)pthread_setname_np(pthread_self(), "key-follower");
-	while (!atomic_load(&f->is_stopping)) {
-		uint64_t began_ms = clock_boot_ms();
-		struct arena a;
+	if (!periodic_rest(f->thread, f->rest_end_ms - MIN(f->rest_end_ms, now_ms)))
+		return 0;
+	uint64_t began_ms = clock_boot_ms();
 
-		arena_init(&a);
-		follow_once(f, &a);
-		arena_wipe(&a);
-		uint64_t rest_ms = (clock_boot_ms() - began_ms) * REST_FACTOR;
-		/* On a standalone node, the first key arrives with a wake-up. */
-		bool polls = !f->is_unused || f->o.is_cluster || f->o.dir != NULL;
+	arena_init(&a);
+	follow_once(f, &a);
+	arena_wipe(&a);
+	now_ms = clock_boot_ms();
+	if (atomic_load(&f->is_loaded))
+		f->rest_end_ms =
+			now_ms + MIN((now_ms - began_ms) * REST_FACTOR, REST_MAX_MILLISECONDS);
+	/* On a standalone node, the first key arrives with a wake-up. */
+	bool polls = !f->is_unused || f->o.is_cluster || f->o.dir != NULL;
 
-		if (atomic_load(&f->is_loaded))
-			await_flag(f, &f->is_stopping, MIN(rest_ms, REST_MAX_MILLISECONDS));
-		await_flag(f, &f->is_woken, polls ? POLL_MILLISECONDS : UINT32_MAX);
-	}
-	return NULL;
+	return polls ? POLL_MILLISECONDS : PERIODIC_UNTIL_WOKEN;
 }
 
 /* ---- life cycle ---- */
@@ -199,8 +177,7 @@ struct key_follower *key_follower_new(const struct key_follower_options *o)
 	f->outdated = metrics_gauge(o->metrics, "tidemark_domain_keys_outdated", "",
 				    "1 if this node cannot read all DKIM keys and certificates of "
 				    "domains, or cannot write them to mta.keys.");
-	(void)pthread_mutex_init(&f->lock, NULL);
-	(void)pthread_cond_init(&f->changed, NULL);
+	f->thread = periodic_new("key-follower", follow_keys, f);
 	keyring_init(&f->keyring, o->partitions);
 	f->hosts = keyring_hosts(&f->keyring);
 	f->is_due = g_new0(bool, o->partitions);
@@ -212,25 +189,24 @@ int key_follower_start(struct key_follower *f)
 	bool is_patient =
 		!f->o.is_cluster || (f->o.dir != NULL && key_files_have_certificates(f->o.dir));
 
-	f->is_running = thread_start(&f->thread, follow_keys, f) == OK;
-	if (!f->is_running)
+	if (periodic_start(f->thread) != OK)
 		return ERR_IO;
-	await_flag(f, &f->is_loaded, is_patient ? START_MILLISECONDS : BRIEF_START_MILLISECONDS);
+	(void)periodic_await(f->thread, &f->is_loaded,
+			     is_patient ? START_MILLISECONDS : BRIEF_START_MILLISECONDS);
 	return OK;
 }
 
 void key_follower_wake(struct key_follower *f)
 {
-	raise_flag(f, &f->is_woken);
+	atomic_store(&f->is_woken, true);
+	periodic_wake(f->thread);
 }
 
 void key_follower_stop(struct key_follower *f)
 {
-	raise_flag(f, &f->is_stopping);
+	periodic_cancel(f->thread);
 	directory_client_stop(f->client);
-	if (f->is_running)
-		(void)pthread_join(f->thread, NULL);
-	f->is_running = false;
+	periodic_stop(f->thread);
 }
 
 void key_follower_free(struct key_follower *f)
@@ -240,7 +216,6 @@ void key_follower_free(struct key_follower *f)
 	keyring_free(&f->keyring);
 	g_hash_table_unref(f->hosts);
 	g_free(f->is_due);
-	(void)pthread_cond_destroy(&f->changed);
-	(void)pthread_mutex_destroy(&f->lock);
+	periodic_free(&f->thread);
 	g_free(f);
 }

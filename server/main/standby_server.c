@@ -20,7 +20,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
-#include "storage/base/thread.h"
+#include "storage/base/periodic.h"
 #include "storage/erase/eraser.h"
 #include "storage/scrub/scrubber.h"
 
@@ -40,10 +40,8 @@ struct standby_server {
 	unsigned admin_count;
 	char token_file[PATH_MAX], socket[PATH_MAX];
 
-	pthread_t thread;
-	bool is_started;
-	_Atomic bool is_stopping;
-	sem_t stop;
+	struct periodic *thread;
+	_Atomic bool is_stopping; /* ends the requests in flight */
 
 	/* The thread's. */
 	struct standby_link link;
@@ -127,22 +125,22 @@ bool standby_server_failed(const struct standby_server *s)
 	return log_failed(s->node.db->log) != OK || flusher_failed(s->node.db->flusher) != OK;
 }
 
-static void *run_puller(void *data)
+static uint64_t run_puller(void *data)
 {
 	struct standby_server *s = data;
+	uint64_t began_ms = clock_boot_ms();
 
-	(void)pthread_setname_np(pthread_self(), "standby");
-	while (!s->is_stopping && !standby_server_failed(s)) {
-		struct timespec next = thread_deadline_ms(ROUND_MILLISECONDS);
-
+	if (!standby_server_failed(s)) {
 		pull_once(s);
-		(void)sem_clockwait(&s->stop, CLOCK_MONOTONIC, &next);
+		uint64_t took_ms = clock_boot_ms() - began_ms;
+
+		return ROUND_MILLISECONDS - MIN(took_ms, ROUND_MILLISECONDS);
 	}
 	if (!s->is_stopping) {
 		log_error("disk failed; stopping this standby");
 		(void)kill(getpid(), SIGTERM);
 	}
-	return NULL;
+	return PERIODIC_UNTIL_WOKEN;
 }
 
 /* ---- the admin ports ---- */
@@ -341,8 +339,7 @@ static int start_threads(struct standby_server *s)
 	if (rc == OK)
 		rc = eraser_start(s->node.eraser);
 	if (rc == OK)
-		rc = thread_start(&s->thread, run_puller, s);
-	s->is_started = rc == OK;
+		rc = periodic_start(s->thread);
 	return rc == OK ? open_admins(s) : rc;
 }
 
@@ -356,7 +353,7 @@ int standby_server_start(const struct config *c, struct standby_server **ret)
 	s->objects = object_stores_new(s->metrics);
 	cold_setup_apply(c, s->objects, false);
 	pthread_mutex_init(&s->lock, NULL);
-	(void)sem_init(&s->stop, 0, 0);
+	s->thread = periodic_new("standby", run_puller, s);
 	arena_init(&s->arena);
 	int rc = open_copy(s, &why);
 
@@ -379,12 +376,11 @@ void standby_server_close(struct standby_server **server)
 	systemd_tell("STOPPING=1");
 	scrubber_cancel(s->node.scrubber);
 	s->is_stopping = true;
-	(void)sem_post(&s->stop);
+	periodic_cancel(s->thread);
 	object_stores_stop(s->objects);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
-	if (s->is_started)
-		(void)pthread_join(s->thread, NULL);
+	periodic_stop(s->thread);
 	standby_copy_stop(&s->copy);
 	eraser_stop(s->node.eraser);
 	data_copy_free(&s->backup);
@@ -399,7 +395,7 @@ void standby_server_close(struct standby_server **server)
 	object_stores_free(&s->objects);
 	metrics_free(&s->metrics);
 	arena_free(&s->arena);
-	(void)sem_destroy(&s->stop);
+	periodic_free(&s->thread);
 	pthread_mutex_destroy(&s->lock);
 	g_free(s);
 }

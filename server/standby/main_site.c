@@ -11,9 +11,9 @@
 #include "storage/base/file.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
-#include "storage/base/thread.h"
+#include "storage/base/periodic.h"
 
-#include <semaphore.h>
+#include <pthread.h>
 
 enum { REFRESH_MILLISECONDS = 500 };
 enum { REQUEST_MAX_BYTES = MAX(STANDBY_READS_MAX * 80, MESSAGE_CHUNK_BYTES) };
@@ -22,9 +22,7 @@ struct main_site {
 	const struct node *node;
 	const struct config_listens *listen;
 	struct site_repair *repair;
-	pthread_t thread;
-	bool is_started;
-	sem_t stop;
+	struct periodic *watch;
 
 	pthread_mutex_t port_lock; /* the port's own worker never takes it */
 	struct admin *port;        /* NULL: it is closed */
@@ -236,20 +234,15 @@ static void remove_expired_token(struct main_site *s)
 	arena_free(&a);
 }
 
-static void *watch_site(void *data)
+static uint64_t watch_site(void *data)
 {
 	struct main_site *s = data;
-	struct timespec next;
 
-	(void)pthread_setname_np(pthread_self(), "standby-watch");
-	do {
-		if ((atomic_load(&s->node->standby_rows) > 0 || has_standby(s) ||
-		     (s->has_served && !has_status(s))) &&
-		    main_site_refresh(s))
-			remove_expired_token(s);
-		next = thread_deadline_ms(REFRESH_MILLISECONDS);
-	} while (sem_clockwait(&s->stop, CLOCK_MONOTONIC, &next) != 0);
-	return NULL;
+	if ((atomic_load(&s->node->standby_rows) > 0 || has_standby(s) ||
+	     (s->has_served && !has_status(s))) &&
+	    main_site_refresh(s))
+		remove_expired_token(s);
+	return REFRESH_MILLISECONDS;
 }
 
 struct main_site *main_site_new(const struct node *n, const struct config *c, struct metrics *m)
@@ -267,7 +260,7 @@ struct main_site *main_site_new(const struct node *n, const struct config *c, st
 	arena_init(&s->arena);
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_mutex_init(&s->port_lock, NULL);
-	(void)sem_init(&s->stop, 0, 0);
+	s->watch = periodic_new("standby-watch", watch_site, s);
 	metrics_collector(m, collect_metrics, s);
 	return s;
 }
@@ -280,10 +273,7 @@ const struct node *main_site_node(const struct main_site *s)
 int main_site_start(struct main_site *s)
 {
 	site_repair_start(s->repair);
-	int rc = thread_start(&s->thread, watch_site, s);
-
-	s->is_started = rc == OK;
-	return rc;
+	return periodic_start(s->watch);
 }
 
 void main_site_stop(struct main_site *s)
@@ -291,9 +281,7 @@ void main_site_stop(struct main_site *s)
 	if (s == NULL)
 		return;
 	site_repair_stop(s->repair);
-	(void)sem_post(&s->stop);
-	if (s->is_started)
-		(void)pthread_join(s->thread, NULL);
+	periodic_stop(s->watch);
 	admin_close(&s->port);
 }
 
@@ -302,7 +290,7 @@ void main_site_free(struct main_site **s)
 	if (*s == NULL)
 		return;
 	site_repair_free(&(*s)->repair);
-	(void)sem_destroy(&(*s)->stop);
+	periodic_free(&(*s)->watch);
 	pthread_mutex_destroy(&(*s)->lock);
 	pthread_mutex_destroy(&(*s)->port_lock);
 	arena_free(&(*s)->arena);
