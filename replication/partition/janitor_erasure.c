@@ -4,6 +4,7 @@
 #include "replication/partition/shared.h"
 #include "storage/base/account_row.h"
 #include "storage/base/clock.h"
+#include "storage/base/decode.h"
 #include "storage/change/upload_table.h"
 #include "storage/state/deletions.h"
 #include "storage/state/gone_rows.h"
@@ -123,7 +124,8 @@ static bool any_has_keywords(Tm__ResultFlags *const *flags, size_t count)
 
 static bool has_keywords(const Tm__DedupRow *row, struct arena *a)
 {
-	const Tm__OpResult *r = tm__op_result__unpack(&a->pb, row->result.len, row->result.data);
+	const Tm__OpResult *r = decode_arena(&tm__op_result__descriptor, a,
+					     span_of(row->result.data, row->result.len));
 
 	if (r == NULL || r->what_case != TM__OP_RESULT__WHAT_STORE)
 		return false;

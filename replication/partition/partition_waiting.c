@@ -6,6 +6,7 @@
 #include "replication/partition/read.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/standby_feed.h"
+#include "storage/base/decode.h"
 #include "storage/base/limits.h"
 #include "storage/base/metrics.h"
 #include "storage/base/mistakes.h"
@@ -95,7 +96,7 @@ void partition_unpark(struct partition *p)
 
 static void answer_stored(struct arena *a, struct op_job *j, struct span result)
 {
-	Tm__OpResult *r = tm__op_result__unpack(&a->pb, result.bytes, (const uint8_t *)result.at);
+	Tm__OpResult *r = decode_arena(&tm__op_result__descriptor, a, result);
 
 	if (r == NULL)
 		op_refuse(j, TM__OUTCOME__UNKNOWN_FATE, "The stored result is unreadable");

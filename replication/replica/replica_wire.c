@@ -1,6 +1,7 @@
 #include "replication/replica/replica_wire.h"
 
 #include "proto/peer.pb-c.h"
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -310,7 +311,7 @@ int replica_wire_get(struct span in, struct arena *a, struct replica_wire *ret)
 
 	if (in.bytes > TRANSPORT_CONTROL_FRAME_MAX_BYTES)
 		return ERR_BAD_INPUT;
-	m = tm__peer_message__unpack(&a->pb, in.bytes, (const uint8_t *)in.at);
+	m = decode_arena(&tm__peer_message__descriptor, a, in);
 	if (m == NULL || m->partition > UINT16_MAX || m->from == 0 || m->to == 0)
 		return ERR_BAD_INPUT;
 	w.partition.v = (uint16_t)m->partition;

@@ -5,6 +5,7 @@
 #include "replication/router/chunk_line.h"
 #include "replication/router/router_private.h"
 #include "storage/base/crash_point.h"
+#include "storage/base/decode.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mistakes.h"
@@ -577,9 +578,11 @@ void carry_finish_move(struct router *r, partition_id p, const struct outgoing *
 	c->mailbox = m->mailbox;
 	uidset_copy(&c->uids, &m->uids);
 	if (row->asker.len > 0)
-		c->to_asker = tm__asker__unpack(&c->arena.pb, row->asker.len, row->asker.data);
+		c->to_asker = decode_arena(&tm__asker__descriptor, &c->arena,
+					   span_of(row->asker.data, row->asker.len));
 	if (row->reader.len > 0)
-		c->from_asker = tm__asker__unpack(&c->arena.pb, row->reader.len, row->reader.data);
+		c->from_asker = decode_arena(&tm__asker__descriptor, &c->arena,
+					     span_of(row->reader.data, row->reader.len));
 	c->who = interrupted_mover(c);
 	read_source(c, false);
 }

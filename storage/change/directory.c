@@ -1,5 +1,6 @@
 #include "storage/change/directory.h"
 
+#include "storage/base/decode.h"
 #include "storage/base/limits.h"
 #include "storage/change/domain_rows.h"
 
@@ -92,8 +93,8 @@ void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow 
 
 static Tm__DirectoryRow *decode_row(const struct stored_row *s, struct arena *a)
 {
-	Tm__DirectoryRow *row = tm__directory_row__unpack(&a->pb, s->row_bytes,
-							  (const uint8_t *)s->key + s->key_bytes);
+	Tm__DirectoryRow *row = decode_arena(&tm__directory_row__descriptor, a,
+					     span_of(s->key + s->key_bytes, s->row_bytes));
 
 	assert(row != NULL); /* directory_put() has encoded it */
 	return row;

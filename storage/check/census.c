@@ -2,6 +2,7 @@
 #include "storage/check/census.h"
 
 #include "proto/op.pb-c.h"
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
@@ -124,8 +125,8 @@ static bool take_dedup(struct census *c, struct span value)
 	const Tm__DedupRow *row = row_dedup(value, &c->arena);
 
 	return row != NULL &&
-	       (row->withdrawn ||
-		tm__op_result__unpack(&c->arena.pb, row->result.len, row->result.data) != NULL);
+	       (row->withdrawn || decode_arena(&tm__op_result__descriptor, &c->arena,
+					       span_of(row->result.data, row->result.len)) != NULL);
 }
 
 static bool take_outbox(struct census *c, struct span value)

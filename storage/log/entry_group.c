@@ -1,5 +1,6 @@
 #include "storage/log/entry_group.h"
 
+#include "storage/base/decode.h"
 #include "storage/base/limits.h"
 #include "storage/log/wire_walk.h"
 
@@ -25,7 +26,7 @@ static const Tm__EntryPiece *unpack_piece(const struct log_entry *e, struct aren
 
 	if (!find_piece(e, &s))
 		return NULL;
-	return tm__entry_piece__unpack(&a->pb, s.bytes, (const uint8_t *)s.at);
+	return decode_arena(&tm__entry_piece__descriptor, a, s);
 }
 
 bool log_entry_opens_group(const struct log_entry *e)

@@ -1,5 +1,7 @@
 #include "storage/state/cold_rows.h"
 
+#include "storage/base/decode.h"
+
 #include <assert.h>
 #include <string.h>
 #include <xxhash.h>
@@ -56,7 +58,7 @@ bool cold_row_is_valid(const Tm__ColdRow *row)
 
 Tm__ColdRow *row_cold(struct span bytes, struct arena *a)
 {
-	Tm__ColdRow *row = tm__cold_row__unpack(&a->pb, bytes.bytes, (const uint8_t *)bytes.at);
+	Tm__ColdRow *row = decode_arena(&tm__cold_row__descriptor, a, bytes);
 
 	if (!cold_row_is_valid(row) || !pack_name_is_valid(row->pack))
 		return NULL;
@@ -65,7 +67,7 @@ Tm__ColdRow *row_cold(struct span bytes, struct arena *a)
 
 Tm__PackRow *row_pack(struct span bytes, struct arena *a)
 {
-	Tm__PackRow *row = tm__pack_row__unpack(&a->pb, bytes.bytes, (const uint8_t *)bytes.at);
+	Tm__PackRow *row = decode_arena(&tm__pack_row__descriptor, a, bytes);
 
 	for (size_t i = 0; row != NULL && row->loss != NULL && i < row->loss->n_bodies; i++)
 		if (row->loss->bodies[i]->guid.len != sizeof(guid))

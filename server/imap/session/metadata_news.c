@@ -5,6 +5,7 @@
 #include "server/imap/session/notify.h"
 #include "server/imap/session/place.h"
 #include "storage/base/bisect.h"
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/special_use.h"
@@ -328,8 +329,8 @@ static void take_list(struct metadata_news *n, const struct imap_command *c,
 	n->next_listseq = now->changed;
 	if (known == NULL)
 		return; /* the first one: what is there is no news */
-	const Tm__MetadataList *then = tm__metadata_list__unpack(&n->arena.pb, known->list.bytes,
-								 (const uint8_t *)known->list.at);
+	const Tm__MetadataList *then =
+		decode_arena(&tm__metadata_list__descriptor, &n->arena, buf_span(&known->list));
 	if (then != NULL)
 		compare(n, c, then, now);
 }
