@@ -416,6 +416,17 @@ static int begin_run(const struct node *n)
 	return rc;
 }
 
+/* The admin API answers before etcd does. A finalized protocol never goes back (D5), so the one
+ * that the last run saw is safe until then. */
+static void recall_protocol(struct node *n)
+{
+	struct coordinator_status etcd;
+
+	n->coordinator->status(n->coordinator, &etcd);
+	if (etcd.protocol != 0 && etcd.protocol <= peer_protocol())
+		atomic_store(&n->protocol, etcd.protocol);
+}
+
 int node_cluster_start(struct node *n)
 {
 	const struct node_cluster_options *o = n->options.cluster;
@@ -449,6 +460,7 @@ int node_cluster_start(struct node *n)
 		return rc;
 	rc = coordinator_etcd_new(&etcd, &n->cluster->sink, &n->coordinator, &why);
 	if (rc == OK) {
+		recall_protocol(n);
 		node_placer_open(n);
 		register_self(n, o);
 	} else {

@@ -487,6 +487,7 @@ int coordinator_etcd_new(const struct coordinator_etcd_options *o,
 	if (rc == OK)
 		rc = loop_create(COORDINATOR_LOOP_INDEX, &e->loop);
 	if (rc == OK) {
+		e->status.protocol = (unsigned)e->mark.protocol;
 		prepare(e);
 		rc = loop_start(e->loop);
 	}

@@ -81,6 +81,7 @@
 enum {
 	START_LIMIT_SECONDS = 600,
 	START_TOLD_SECONDS = 60,
+	CLIENTS_WAIT_SECONDS = 8, /* less than the MTA's logins may take */
 	NAP_MILLISECONDS = 5,
 	CORES_PER_JSON_PARSER = 4,
 	HAND_OVER_MILLISECONDS = 20 * 1000,
@@ -469,16 +470,24 @@ static bool is_told_to_stop(void)
 }
 
 /* One of several may have to wait for the coordinator, and follows meanwhile: that has no limit,
- * and systemd is asked for more time again and again. */
+ * and systemd is asked for more time again and again. Clients wait only for a usual start, and are
+ * then refused, so that they try another node. */
 static int wait_until_ready(const struct server *s)
 {
 	uint64_t begun = clock_boot_ms(), told = begun;
+	bool is_refusing = false;
 
 	while (!node_is_ready(s->node)) {
 		uint64_t now = clock_boot_ms();
 
 		if (s->node->peers == NULL && now > begun + START_LIMIT_SECONDS * 1000)
 			return ERR_TIMED_OUT;
+		if (s->node->peers != NULL && !is_refusing &&
+		    now > begun + CLIENTS_WAIT_SECONDS * 1000) {
+			is_refusing = true;
+			for (unsigned i = 0; i < s->listener_count; i++)
+				listener_refuse(s->listeners[i]);
+		}
 		if (now >= told + START_TOLD_SECONDS * 1000) {
 			told = now;
 			systemd_tell("EXTEND_TIMEOUT_USEC=600000000"); /* from now on */

@@ -78,33 +78,37 @@ static int open_mta_ports(struct server *s)
 	return rc;
 }
 
+#define REFUSALS(before, after) \
+	.refusal = before "Too many connections, try again later" after, \
+	.start_refusal = before "The server is starting, try again later" after
+
 int server_open_ports(struct server *s)
 {
 	struct listener_options imap = {
 		.handler = &dialog_handler,
 		.data = &s->imap->dialog,
 		.logs_in = true,
-		.refusal = "* BYE [UNAVAILABLE] Too many connections, try again later\r\n",
+		REFUSALS("* BYE [UNAVAILABLE] ", "\r\n"),
 	};
 	struct listener_options imaps = imap;
 	struct listener_options pop3 = {
 		.handler = &dialog_handler,
 		.data = s->pop3,
 		.logs_in = true,
-		.refusal = "-ERR [SYS/TEMP] Too many connections, try again later\r\n",
+		REFUSALS("-ERR [SYS/TEMP] ", "\r\n"),
 	};
 	struct listener_options pop3s = pop3;
 	struct listener_options lmtp = {
 		.handler = &dialog_handler,
 		.data = s->lmtp,
-		.refusal = "421 4.3.2 Too many connections, try again later\r\n",
+		REFUSALS("421 4.3.2 ", "\r\n"),
 	};
 
 	struct listener_options managesieve = {
 		.handler = &dialog_handler,
 		.data = s->managesieve,
 		.logs_in = true,
-		.refusal = "BYE (TRYLATER) \"Too many connections, try again later\"\r\n",
+		REFUSALS("BYE (TRYLATER) \"", "\"\r\n"),
 	};
 
 	struct listener_options jmap = {
@@ -114,6 +118,7 @@ int server_open_ports(struct server *s)
 		.refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
 			   "Content-Length: 0\r\n\r\n",
 	};
+	jmap.start_refusal = jmap.refusal;
 	struct listener_options jmap_tls = jmap;
 
 	imaps.tls = pop3s.tls = jmap_tls.tls = s->tls;

@@ -43,7 +43,9 @@ struct listener {
 	struct listener_options options;
 	struct net *net;
 	uint16_t port;
-	bool has_file; /* at options.address */
+	bool has_file;   /* at options.address */
+	bool is_polling; /* main only: the loops were told to accept */
+	_Atomic bool is_refusing;
 	size_t count;
 	struct port_socket *sockets; /* one per loop */
 };
@@ -88,10 +90,8 @@ static void port_pause(struct port_socket *p, int errnum)
 	loop_timer_start(p->retry, ACCEPT_PAUSE_MILLISECONDS, 0);
 }
 
-static void port_refuse(const struct listener *l, int fd)
+static void port_refuse(const struct listener *l, int fd, const char *text)
 {
-	const char *text = l->options.refusal;
-
 	if (text != NULL && l->options.tls == NULL)
 		(void)!send(fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
 	close(fd);
@@ -104,9 +104,13 @@ static void port_welcome(struct port_socket *p, int fd, const union net_address 
 	const struct listener *l = p->listener;
 	struct net_guest guest;
 
+	if (atomic_load(&l->is_refusing)) {
+		port_refuse(l, fd, l->options.start_refusal);
+		return;
+	}
 	net_make_room(p->loop);
 	if (!net_admit(l->net, from, l->options.logs_in, &guest)) {
-		port_refuse(l, fd);
+		port_refuse(l, fd, l->options.refusal);
 		return;
 	}
 	struct conn *c =
@@ -211,10 +215,23 @@ static void port_on_loop_end(struct loop *l, void *data)
 	port_close(p);
 }
 
+static void poll_sockets(struct listener *l, bool is_refusing)
+{
+	atomic_store(&l->is_refusing, is_refusing);
+	for (size_t i = 0; !l->is_polling && i < l->count; i++)
+		inbox_force_one(loop_inbox(l->sockets[i].loop), &l->sockets[i].start);
+	l->is_polling = true;
+}
+
 void listener_start(struct listener *l)
 {
-	for (size_t i = 0; i < l->count; i++)
-		inbox_force_one(loop_inbox(l->sockets[i].loop), &l->sockets[i].start);
+	poll_sockets(l, false);
+}
+
+void listener_refuse(struct listener *l)
+{
+	assert(!l->is_polling);
+	poll_sockets(l, true);
 }
 
 static void remove_file(struct listener *l)

@@ -25,6 +25,7 @@ struct listener_options {
 	bool logs_in;                       /* clients are strangers until conn_has_logged_in() */
 	const char *refusal; /* what a client over the limit is told before it is closed, with its
 			   * CRLF: "* BYE [UNAVAILABLE] ..."; not sent on a TLS port; stays valid */
+	const char *start_refusal; /* likewise, after listener_refuse() */
 };
 
 /* Bind and listen, on all loops of `net`. 0; ERR_EXISTS: the port is taken; ERR_DENIED: not allowed
@@ -34,6 +35,8 @@ int listener_open(struct net *net, const struct listener_options *options, struc
 uint16_t listener_port(const struct listener *l);
 /* Begin to accept. Thread: main; the loops may run or not. */
 void listener_start(struct listener *l);
+/* Until listener_start(), closes the waiting and all new connections. Thread: as for that. */
+void listener_refuse(struct listener *l);
 /* Accept no more, close the ports. Connections stay. Thread: any; it happens soon. */
 void listener_stop(struct listener *l);
 /* After the loops are destroyed. Accepts NULL, leaves NULL. */

@@ -10,6 +10,8 @@ import glob
 import os
 import re
 import signal
+import socket
+import subprocess
 import time
 
 import pytest
@@ -21,7 +23,7 @@ from lib.erasure import Clock
 from lib.managesievec import WORKER
 from lib.outage_requests import (BODY, CHANGE, KINDS, LOCAL, LOGIN, LOOKUP, READ, REFUSED, REPORT,
                                  ROWS, SASL, SERVED, Client)
-from lib.outage_site import ASKED, MAIL, Site
+from lib.outage_site import ASKED, HOST, MAIL, Site
 from lib.server import ROOT
 from lib.waiting import wait_until
 
@@ -161,6 +163,33 @@ def test_etcd_fails(make_table, how):
     table.check(served_within(0))
 
 
+@pytest.mark.ci
+def test_a_node_starts_while_etcd_is_down(make_table):
+    def received(listener):
+        with socket.create_connection((HOST, site.ports[listener]), 8 + SLACK) as connection:
+            return connection.makefile("rb").read()
+    site = make_table([]).site
+    cluster, account = site.cluster, site.account(2)
+    cluster.wait_healthy()
+    cluster.etcd_signal(1, signal.SIGKILL)
+    cluster.kill(ASKED)
+    with subprocess.Popen([os.path.join(ROOT, "ops", "cluster"), "start", "--dir", cluster.dir,
+                           "--node", str(ASKED)], env=cluster.env, stdout=subprocess.DEVNULL):
+        try:
+            wait_until(lambda: "etcd is unreachable" in
+                       cluster.log(ASKED).rpartition("listening")[2])
+            answers = {listener: received(listener) for listener in listeners()
+                       if not listener.startswith(("admin.", "console.", "standby."))}
+            assert cluster.admin(ASKED).request("GET", "/accounts/%s/quota" % account.name)[0] \
+                in (200, 503)
+        finally:
+            cluster.ops("start", "--etcd", 1)
+    assert answers["imap.listen"].startswith(b"* BYE [UNAVAILABLE] The server is starting")
+    assert answers["lmtp.listen"].startswith(b"421 4.3.2 The server is starting")
+    cluster.heal()
+    cluster.connect(ASKED, account, select="INBOX")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ["paused", "down", "cut off"])
 def test_one_node_fails(make_table, how):
@@ -276,6 +305,7 @@ CASES = {
     "Two of three machines fail": [test_etcd_and_nodes_fail],
     "All nodes crash": "No listener is left to answer.",
     "etcd is down": [test_etcd_fails, test_etcd_and_nodes_fail],
+    "A node starts while etcd is down": [test_a_node_starts_while_etcd_is_down],
     "One node cannot reach etcd": [test_one_node_cannot_reach_etcd],
     "A disk hangs": [test_disks_hang],
     "The clock jumps": [test_the_clock_jumps]}
