@@ -128,6 +128,16 @@ def test_mistakes_stop_the_run_before_the_first_piece(checkout):
     assert checkout.run() == (1, []) and "line 2 column 1" in checkout.output
 
 
+@pytest.mark.parametrize("edit", [{"failed": "0"}, {"skipped": None}, {"passed": 0},
+                                  {"failures": ["test_x"]}, {"commit": "HEAD"}])
+def test_a_result_that_no_run_wrote_is_refused(checkout, edit):
+    checkout.run("--only", "a")
+    (checkout.path / "tests/long/results.json").write_text(
+        json.dumps({"a": checkout.results()["a"] | edit}))
+    assert checkout.run("--only", "a", "--table") == (1, [])
+    assert checkout.output.startswith("ops/test: tests/long/results.json: ")
+
+
 def test_the_parts_of_a_stage_hold_each_test_once(tmp_path):
     (tmp_path / "test_many.py").write_text(
         "import pytest\n@pytest.mark.parametrize('n', range(40))\ndef test(n): pytest.skip('why')")
