@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,6 +21,7 @@
 #include <unistd.h>
 
 enum { LOOK_SECONDS = 10 }; /* whether somebody still wants it */
+enum { COMMITS_WAIT_MILLISECONDS = 2000, COMMITS_POLL_MILLISECONDS = 50 };
 
 struct data_copy {
 	/* Fixed. */
@@ -292,12 +294,32 @@ static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_hel
 	return rc;
 }
 
+/* A follower has every acknowledged change in its log (R3), but applies it only when it learns of
+ * the commit. The wait is bounded, because an entry may never be committed. */
+static void await_commits(struct data_copy *c)
+{
+	unsigned count = c->db->identity.partitions, reached = 0;
+	g_autofree log_seq *ends = g_new(log_seq, count);
+	uint64_t end_ms = clock_boot_ms() + COMMITS_WAIT_MILLISECONDS;
+
+	for (unsigned i = 0; i < count; i++)
+		ends[i] = marks_acknowledged(c->db->marks, (partition_id){ (uint16_t)i });
+	while (flusher_flush_now(c->db->flusher, false) == OK && read_applied(c) == OK) {
+		while (reached < count && c->at[reached].seq.v >= ends[reached].v)
+			reached++;
+		if (reached == count || clock_boot_ms() >= end_ms)
+			return;
+		g_usleep(COMMITS_POLL_MILLISECONDS * G_TIME_SPAN_MILLISECOND);
+	}
+}
+
 static int make_parts(struct data_copy *c, struct log_pos *before)
 {
 	bool held = false;
 	int rc = file_make_dir(c->made);
 
 	c->after[0] = '\0';
+	await_commits(c);
 	if (rc == OK)
 		rc = copy_state(c, before, &held);
 	if (rc == OK)

@@ -40,7 +40,7 @@ struct marks {
 	unsigned partitions;
 	struct mark *marks;
 	_Atomic uint64_t *committed; /* for each partition; any thread */
-	pthread_mutex_t lock;        /* for changes of the next two, and of the file */
+	pthread_mutex_t lock;        /* for changes of `marks`, the next two, and the file */
 	uint8_t *slots;              /* the file behind its header */
 	uint64_t *unwritten;         /* a bit for each slot */
 	bool must_sync; /* some partition's first mark, or one that fell, is not on the disk yet */
@@ -274,6 +274,15 @@ struct log_pos marks_get(const struct marks *m, partition_id p)
 	return m->marks[p.v].pos;
 }
 
+log_seq marks_acknowledged(struct marks *m, partition_id p)
+{
+	pthread_mutex_lock(&m->lock);
+	log_seq seq = marks_get(m, p).seq;
+
+	pthread_mutex_unlock(&m->lock);
+	return seq;
+}
+
 bool marks_has(const struct marks *m, partition_id p)
 {
 	assert(p.v < m->partitions);
@@ -338,9 +347,9 @@ void marks_set(struct marks *m, partition_id p, struct log_pos pos)
 	pthread_mutex_lock(&m->lock);
 	slot_put(m->slots + (size_t)slot * SLOT_BYTES, p.v, &next);
 	m->unwritten[slot / 64] |= 1ull << slot % 64;
-	pthread_mutex_unlock(&m->lock);
 	m->must_sync = m->must_sync || next.counter == 1 || !log_pos_reaches(pos, old->pos);
 	*old = next;
+	pthread_mutex_unlock(&m->lock);
 }
 
 /* One write for all that stand near each other: a call costs more than the bytes between them,

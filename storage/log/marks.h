@@ -41,6 +41,8 @@ void marks_close(struct marks **m); /* accepts NULL, leaves NULL; does not sync 
 
 /* The newest valid mark; {0, 0}: none was ever written, or both slots are damaged. */
 struct log_pos marks_get(const struct marks *m, partition_id p);
+/* Returns the entry of marks_get(). Thread: any that may block. */
+log_seq marks_acknowledged(struct marks *m, partition_id p);
 /* It was written at least once, and can be read. */
 bool marks_has(const struct marks *m, partition_id p);
 /* Both slots are damaged: what was acknowledged is not known. */

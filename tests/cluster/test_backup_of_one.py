@@ -15,10 +15,39 @@ from lib import imapc
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.server import Server
+from lib.waiting import wait_until
 from node_commands import ops
+from tidemark.backup.positions import HEADER_BYTES, SLOT
 from tidemark.backup.vault import Vault
 
 MESSAGES = 5
+
+
+def test_a_follower_copies_what_was_just_acknowledged(cluster):
+    """It learns of a commit only with the leader's next tick."""
+    def copied_seq(node):
+        admin = cluster.admin(node)
+        admin.checked("POST", "/copy")
+        wait_until(lambda: admin.checked("GET", "/copy")["state"] == "ready")
+        with open(os.path.join(cluster.data(node), "copy", "marks"), "rb") as f:
+            f.seek(HEADER_BYTES + 2 * partition * SLOT.size)
+            seq = max(SLOT.iter_unpack(f.read(2 * SLOT.size)))[2]
+        admin.checked("DELETE", "/copy")
+        return seq
+
+    def version():
+        cluster.wait_healthy()
+        return cluster.status()["partitions"][partition]["version"]
+    a = cluster.account()
+    partition = cluster.admin(1).checked("GET", "/cluster/owner/" + a.name)["partition"]
+    c, compared = cluster.connect(a.owner, a), 0
+    while compared < 3:
+        in_version, before = version(), max(map(copied_seq, cluster.ids()))
+        c.okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
+        after = copied_seq(cluster.others(a.owner)[0])
+        if version() == in_version:  # Otherwise a stall may have removed the follower.
+            assert after > before
+            compared += 1
 
 
 @pytest.mark.slow
