@@ -51,7 +51,7 @@ def pytest_runtest_makereport(item, call):
 
 
 @pytest.fixture
-def make_cluster():
+def make_cluster(request):
     """make_cluster(nodes, ...): one of the test's own."""
     made = []
 
@@ -61,6 +61,8 @@ def make_cluster():
     yield make
     complaints = [x for c in made for x in c.complaints()]
     for c in made:
+        if getattr(request.node, "rep_call_failed", False):
+            print(c.log_tails(100))
         c.end()
     assert not complaints, complaints[:10]
 

@@ -43,9 +43,11 @@ def test_each_node_has_other_damaged_messages(make_cluster):
     # No storm. The balancer may still move a leader, and a node that stalls leaves and rejoins.
     assert sum(versions(cluster)) <= before + 8 + 16 * (stalls(cluster) - stalled)
     assert_repaired(cluster, [])
-    for n in cluster.ids():  # a write may have renewed the damaged page of the log
-        repaired = re.findall(r'data repaired" directory=(\w+)', cluster.log(n))
-        assert {"bulk", "state"} <= set(repaired)
+    # A write may have renewed the damaged page of the log. A rebuild that precedes the scrub of
+    # bulk/ may have replaced the damaged chunk, except on the node whose read has found it.
+    repaired = [re.findall(r'data repaired" directory=(\w+)', cluster.log(n))
+                for n in cluster.ids()]
+    assert all("state" in areas for areas in repaired) and any("bulk" in a for a in repaired)
     assert not any("partition stopped" in cluster.log(n) for n in cluster.ids())
     times = sorted((line.split()[0], "rebuilding" in line) for n in cluster.ids()
                    for line in cluster.log(n).splitlines()
