@@ -19,6 +19,7 @@ from lib import imapc, moves
 from lib.backups import Place, append, expunge, mails, next_second
 from lib.imapc import Lit
 from lib.server import ROOT, Server, binary, with_hooks
+from lib.standbys import LISTEN
 from lib.traces import trace
 from lib.variants import slow
 from lib.waiting import let_time_pass, wait_until
@@ -991,12 +992,16 @@ def make_snapshot(server):
     return os.path.join(server.data, "copy")
 
 
+on_own_standby_port = pytest.mark.parametrize("place", [{"extra": LISTEN}], indirect=True, ids=[""])
+
+
 def record_newer_protocol(server):
     before = os.stat(os.path.join(server.data, "node"))
     server.admin.checked("POST", "/standby")
     assert not os.path.samestat(before, os.stat(os.path.join(server.data, "node")))
 
 
+@on_own_standby_port
 def test_the_lock_of_a_backup_outlasts_the_file_that_it_is_on(place):
     server = place.server
     with alone(server.data):
@@ -1013,6 +1018,7 @@ def test_the_lock_of_a_backup_outlasts_the_file_that_it_is_on(place):
 
 
 @pytest.mark.slow
+@on_own_standby_port
 def test_a_newer_protocol_does_not_remove_the_snapshot_of_a_backup(place):
     other = Server().start()
     try:
