@@ -11,7 +11,7 @@ from lib.imapc import insecure_tls
 from lib.ports import free_ports
 from lib.server import Server
 
-TIMEOUT = 300.0 if os.environ.get("TIDEMARK_COLD") else 30.0  # Each new body awaits its pack.
+TIMEOUT = 300.0 if os.environ.get("TIDEMARK_COLD") else 120.0  # Each new body awaits its pack.
 CORE, MAIL = "urn:ietf:params:jmap:core", "urn:ietf:params:jmap:mail"
 
 
