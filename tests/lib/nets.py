@@ -48,15 +48,21 @@ def make(nodes=3, members=3):
         return None, str(e)
 
 
+def process_namespace():
+    return os.stat("/proc/self/ns/pid").st_ino
+
+
 def clear_left():
-    """What a test left that was killed: its bridge says whose it was."""
+    """What a test left that was killed: its bridge says whose it was. A test in a tree of
+    tests/debian has other process ids, but the same network."""
     for name in os.listdir("/sys/class/net"):
         try:
             with open("/sys/class/net/%s/ifalias" % name) as f:
                 owner = f.read().split()
         except OSError:
             continue
-        if owner[:1] == ["tidemark-test"] and not os.path.exists("/proc/" + owner[1]):
+        if owner[:1] == ["tidemark-test-%d" % process_namespace()] and \
+                not os.path.exists("/proc/" + owner[1]):
             remove(name)
 
 
@@ -99,7 +105,8 @@ class Net:
                 why = e
                 continue
             self.name, self.prefix = "tmnet%d" % i, "10.213.%d" % i
-            ip("link set %s alias \"tidemark-test %d\"" % (self.name, os.getpid()),
+            ip("link set %s alias \"tidemark-test-%d %d\""
+               % (self.name, process_namespace(), os.getpid()),
                "addr add %s.254/24 dev %s" % (self.prefix, self.name),
                "link set %s up" % self.name)
             return
