@@ -51,8 +51,15 @@ static void share(void)
 	ck_assert_int_eq(op(TM__OP__WHAT_SET_RIGHTS, &s)->outcome, TM__OUTCOME__DONE);
 }
 
+/* A renewal that crosses a hint wakes everybody, so only the test renews watches. */
+static void suspend_renewals(void)
+{
+	f.router->renew_watches_ms = UINT64_MAX;
+}
+
 static void watch(void)
 {
+	suspend_renewals();
 	router_watch(f.router, "ann", (mailbox_id){ w.box }, (modseq){ 1 });
 	sem_post(&f.answered);
 }
@@ -167,6 +174,7 @@ END_TEST
 static void renew(void)
 {
 	router_tick_watches(f.router, UINT64_MAX);
+	suspend_renewals();
 	sem_post(&f.answered);
 }
 
