@@ -75,7 +75,7 @@ def test_order_threads_and_results_through_the_death_of_the_leader(cluster):
         writer.okay("CREATE Tree/" + name)
         writer.okay("COPY 11:20 Tree/" + name)
     writer.okay("SELECT INBOX")
-    wait_for_index(cluster, 2 * MAILS)
+    wait_for_index(cluster, MAILS)
     asker = Asker(cluster.connect(x, a, select="Still"))
     assert asker.wanted[1].startswith("(1 (2)(3))(4 (5)(6))")
     assert len(asker.wanted[2]) == 7

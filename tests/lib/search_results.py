@@ -1,7 +1,6 @@
 """Reads and follows the results of ESEARCH, and waits for the search index."""
-import time
-
 from lib.imapc import parse_set
+from lib.waiting import wait_until
 
 TAKEOVER_LIMIT = 60.0  # seconds; a takeover on a busy machine
 
@@ -79,9 +78,10 @@ def found(c, command):
 
 
 def wait_for_index(cluster, least):
-    """Each node has read so many mails, so that the next leader has them, too."""
-    end = time.monotonic() + TAKEOVER_LIMIT
-    for n in cluster.up():
-        while cluster.admin(n).metrics()["tidemark_search_index_messages"] < least:
-            assert time.monotonic() < end
-            time.sleep(0.1)
+    """Waits until each node has indexed at least so many bodies, and has no backlog. A copy is no
+    new body, and a shared cluster also counts those of earlier tests."""
+    def is_indexed(node):
+        metrics = cluster.admin(node).metrics()
+        return (metrics["tidemark_search_index_messages"] >= least
+                and metrics["tidemark_search_index_waiting"] == 0)
+    wait_until(lambda: all(map(is_indexed, cluster.up())), TAKEOVER_LIMIT, 0.1)
