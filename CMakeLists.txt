@@ -207,22 +207,24 @@ room(storage/kv)
 string(REGEX MATCH "^[0-9]+" ROCKSDB_MAJOR "${LIBS_rocksdb_VERSION}")
 set_source_files_properties(storage/kv/rocks_copy.c storage/kv/rocks_scan.c PROPERTIES
 	COMPILE_DEFINITIONS ROCKSDB_MAJOR=${ROCKSDB_MAJOR})
-room(storage/log USES storage/kv)
-room(storage/state USES storage/kv storage/log storage/cold)
+room(storage/bodies USES storage/kv)
+room(storage/log USES storage/kv storage/bodies)
+room(storage/state USES storage/kv storage/bodies storage/log storage/cold)
 room(storage/index USES storage/kv storage/mail)
 room(storage/mailbox)
 room(storage/change USES storage/mailbox storage/log)
 room(storage/read USES storage/mailbox storage/state storage/index storage/mail storage/query)
 room(storage/indexer USES storage/kv storage/state storage/index storage/mail storage/mailbox
 	storage/objects storage/read)
-room(storage/datadir USES storage/kv storage/log storage/state storage/indexer storage/objects
-	storage/cold)
+room(storage/datadir USES storage/kv storage/bodies storage/log storage/state storage/indexer
+	storage/objects storage/cold)
 room(storage/check USES storage/kv storage/state storage/datadir)
-room(storage/scrub USES storage/kv storage/log storage/state storage/index storage/indexer
-	storage/datadir)
-room(storage/backup USES storage/kv storage/log storage/state storage/datadir storage/scrub)
-room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup
+room(storage/scrub USES storage/kv storage/bodies storage/log storage/state storage/index
+	storage/indexer storage/datadir)
+room(storage/backup USES storage/kv storage/bodies storage/log storage/state storage/datadir
 	storage/scrub)
+room(storage/erase USES storage/kv storage/bodies storage/log storage/state storage/datadir
+	storage/backup storage/scrub)
 room(storage/packer USES storage/state storage/mail storage/objects storage/pack)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)
@@ -231,7 +233,7 @@ room(replication/placement USES replication/coordinator)
 room(replication/snapshot USES replication/coordinator replication/transport
 	storage/datadir storage/index storage/kv storage/log storage/state)
 room(replication/standby USES storage/datadir storage/erase storage/kv storage/log storage/read
-	storage/scrub storage/state)
+	storage/scrub storage/state storage/bodies)
 room(replication/partition USES replication/standby
 	replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv

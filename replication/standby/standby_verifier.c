@@ -3,7 +3,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/body_survey.h"
 #include "storage/scrub/scrubber.h"
 #include "storage/state/body_inventory.h"

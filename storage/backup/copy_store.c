@@ -1,8 +1,8 @@
 #include "storage/backup/copy_store.h"
 
 #include "storage/base/err.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/datadir/identity.h"
-#include "storage/kv/kv_bulk.h"
 #include "storage/kv/kv_rocksdb.h"
 #include "storage/state/body_inventory.h"
 #include "storage/state/store_cold.h"

@@ -3,7 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/hash_key.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/log/marks.h"
 #include "storage/scrub/body_survey.h"
 #include "storage/state/body_inventory.h"

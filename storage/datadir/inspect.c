@@ -2,8 +2,8 @@
 
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/bodies/bulk.h"
 #include "storage/datadir/db.h"
-#include "storage/kv/bulk.h"
 #include "storage/kv/kv_journal.h"
 #include "storage/kv/kv_rocksdb.h"
 #include "storage/kv/rocks_copy.h"

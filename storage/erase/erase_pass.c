@@ -2,7 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 #include "storage/kv/rocks.h"
 #include "storage/log/log_hold.h"
 

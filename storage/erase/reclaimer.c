@@ -4,7 +4,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/kv/room.h"
 #include "storage/state/deletions.h"
 

@@ -2,7 +2,6 @@
 
 #include "storage/base/err.h"
 #include "storage/kv/aside.h"
-#include "storage/kv/kv_bulk_private.h"
 #include "storage/kv/kv_rocks_private.h"
 
 #include <assert.h>
@@ -10,8 +9,7 @@
 
 void kv_rocks_protect_replaced(struct kv *rebuilt)
 {
-	assert(kv_has_bulk(rebuilt));
-	struct kv_rocksdb *k = kv_rocks_of(bulk_of(rebuilt)->state);
+	struct kv_rocksdb *k = kv_rocks_of(rebuilt);
 
 	assert(k->rebuilds != NULL);
 	k->lacks_intact_data = true;

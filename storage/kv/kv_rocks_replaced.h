@@ -8,7 +8,7 @@
 struct kv;
 
 /* Makes kv_replace() protect that item, and add bulk/ to it, whose chunks only the old store may
- * refer to. `rebuilt` comes from kv_create_beside() on a store of kv_bulk.h. */
+ * refer to. `rebuilt` comes from kv_create_beside() on a store of kv_rocksdb.h. */
 void kv_rocks_protect_replaced(struct kv *rebuilt);
 
 #endif

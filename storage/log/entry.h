@@ -8,7 +8,7 @@
 #include "storage/base/arena.h"
 #include "storage/base/bytes.h"
 #include "storage/base/ids.h"
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -8,7 +8,7 @@
 #ifndef STORAGE_LOG_LOG_ROW_H
 #define STORAGE_LOG_LOG_ROW_H
 
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 #include "storage/kv/kv.h"
 #include "storage/log/entry.h"
 

@@ -3,7 +3,7 @@
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/state/body_inventory.h"
 
 struct survey {

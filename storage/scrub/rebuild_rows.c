@@ -13,7 +13,7 @@
  *   RB4  A chunk is given up only after all bases have failed without that. */
 #include "storage/base/err.h"
 #include "storage/base/mistakes.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/log/log_repair.h"
 #include "storage/log/marks.h"
 #include "storage/scrub/rebuild_salvage.h"

@@ -1,7 +1,7 @@
 #include "storage/scrub/rebuild_salvage.h"
 
 #include "storage/base/err.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 
 /* A place stays even if it is unreadable, because the scrubber repairs it separately. */
 static int salvage_locally(const struct chunk_salvage *s, struct span key, struct buf *value)

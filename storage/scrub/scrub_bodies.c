@@ -1,8 +1,8 @@
 /* scrub_bodies.c: the part of a pass that covers bodies. It verifies each chunk in bulk/, and then
  * checks that each body which a message refers to has all its chunks. */
 #include "storage/base/err.h"
-#include "storage/kv/bulk_ledger.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/bulk_ledger.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/body_inventory.h"
 

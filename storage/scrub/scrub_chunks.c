@@ -4,7 +4,7 @@
  * an older release has filled with other messages. A chunk without a copy keeps its place, or gets
  * BULK_PLACE_LOST if it has no row at all, and is tried again later. */
 #include "storage/base/err.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/body_inventory.h"
 

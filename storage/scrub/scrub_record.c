@@ -5,7 +5,7 @@
 #include "storage/base/file.h"
 #include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 
 #include <stdio.h>

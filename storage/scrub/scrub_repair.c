@@ -5,8 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
-#include "storage/kv/kv_bulk.h"
-#include "storage/kv/kv_rocks_replaced.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/log/log_repair.h"
 #include "storage/scrub/rebuild.h"
 #include "storage/scrub/scrub_private.h"
@@ -233,7 +232,7 @@ static int verify_rebuilt(void *data, struct kv *rebuilt)
 		rc = scrub_verify_file(run->scrubber, SCRUB_STATE, rebuilt, &files[i]);
 	free(files);
 	if (rc == OK && run->losses.chunks > 0 && may_hide_intact_chunks(run))
-		kv_rocks_protect_replaced(rebuilt);
+		kv_bulk_protect_replaced(rebuilt);
 	return rc == ERR_CORRUPT ? ERR_IO : rc;
 }
 

@@ -1,7 +1,7 @@
 /* scrub_survey.c: names what damage has made unreadable on this node, when a repair has failed. */
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/body_survey.h"
 #include "storage/scrub/scrub_private.h"
 

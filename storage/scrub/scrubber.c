@@ -4,7 +4,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/store_body.h"
 

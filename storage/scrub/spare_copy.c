@@ -2,7 +2,7 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 
 /* The limits of one request, which has to be answered within seconds. */

@@ -4,7 +4,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 
 #include <assert.h>
 #include <glib.h>

@@ -2,7 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/state/generation.h"
 
 static const struct row_format state_format = { KEY_GENERATION_BYTES,

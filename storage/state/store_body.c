@@ -7,8 +7,8 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/base/workpool.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/cold/cold_cursor.h"
-#include "storage/kv/kv_bulk.h"
 #include "storage/state/store_cold.h"
 #include "storage/state/store_private.h"
 

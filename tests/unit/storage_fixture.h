@@ -5,7 +5,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/inbox.h"
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 #include "storage/kv/kv_journal.h"
 #include "storage/kv/kv_rocksdb.h"
 #include "storage/log/log.h"

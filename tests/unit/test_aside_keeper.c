@@ -3,9 +3,9 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/file.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/datadir/db.h"
 #include "storage/erase/aside_keeper.h"
-#include "storage/kv/kv_bulk.h"
 #include "storage/kv/room.h"
 #include "storage/scrub/scrub_private.h"
 

@@ -3,8 +3,8 @@
 #include "tests/unit/random.h"
 #include "tests/unit/storage_fixture.h"
 
-#include "storage/kv/bulk.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/bulk.h"
+#include "storage/bodies/kv_bulk.h"
 
 #include <dirent.h>
 #include <glib.h>

@@ -1,4 +1,4 @@
-#include "storage/kv/bulk_ledger.h"
+#include "storage/bodies/bulk_ledger.h"
 
 #include "storage/base/err.h"
 

@@ -1,6 +1,6 @@
 /* kv_bulk_lost.c: finds, records and repairs the lost chunks of kv_bulk.h. */
 #include "storage/base/err.h"
-#include "storage/kv/kv_bulk_private.h"
+#include "storage/bodies/kv_bulk_private.h"
 
 #include <assert.h>
 

@@ -1,4 +1,4 @@
-#include "storage/kv/bulk_sweep.h"
+#include "storage/bodies/bulk_sweep.h"
 
 #include "storage/base/direct_write.h"
 #include "storage/base/err.h"

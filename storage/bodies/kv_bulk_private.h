@@ -2,11 +2,11 @@
  *
  *   kv_bulk.c       the operations of kv.h
  *   kv_bulk_lost.c  finds, records and repairs lost chunks */
-#ifndef STORAGE_KV_KV_BULK_PRIVATE_H
-#define STORAGE_KV_KV_BULK_PRIVATE_H
+#ifndef STORAGE_BODIES_KV_BULK_PRIVATE_H
+#define STORAGE_BODIES_KV_BULK_PRIVATE_H
 
-#include "storage/kv/bulk_sweep.h"
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/bulk_sweep.h"
+#include "storage/bodies/kv_bulk.h"
 
 struct kv_bulk {
 	struct kv kv;

@@ -1,9 +1,10 @@
 /* kv_bulk.c: kv.h over another one, and bulk.h. */
-#include "storage/kv/kv_bulk.h"
+#include "storage/bodies/kv_bulk.h"
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/kv/kv_bulk_private.h"
+#include "storage/bodies/kv_bulk_private.h"
+#include "storage/kv/kv_rocks_replaced.h"
 #include "storage/kv/kv_rocksdb.h"
 
 #include <assert.h>
@@ -569,6 +570,12 @@ void kv_bulk_set_doubt(struct kv *kv, bool has_doubt)
 bool kv_bulk_delays_erasure(struct kv *kv)
 {
 	return atomic_load(&bulk_of(kv)->delays_erasure);
+}
+
+void kv_bulk_protect_replaced(struct kv *rebuilt)
+{
+	assert(kv_has_bulk(rebuilt));
+	kv_rocks_protect_replaced(bulk_of(rebuilt)->state);
 }
 
 void kv_bulk_drop_cache(struct kv *kv)

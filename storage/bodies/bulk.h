@@ -14,8 +14,8 @@
  *
  * A run of the program begins a file of its own; a file that is long enough is followed by another.
  * Each chunk has its checksum where its place is written. */
-#ifndef STORAGE_KV_BULK_H
-#define STORAGE_KV_BULK_H
+#ifndef STORAGE_BODIES_BULK_H
+#define STORAGE_BODIES_BULK_H
 
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"

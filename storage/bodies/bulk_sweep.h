@@ -8,10 +8,10 @@
  * cut out. Nothing is deleted while state/ has unresolved damage.
  *
  * Thread: the flusher, which alone writes state/. */
-#ifndef STORAGE_KV_BULK_SWEEP_H
-#define STORAGE_KV_BULK_SWEEP_H
+#ifndef STORAGE_BODIES_BULK_SWEEP_H
+#define STORAGE_BODIES_BULK_SWEEP_H
 
-#include "storage/kv/bulk_ledger.h"
+#include "storage/bodies/bulk_ledger.h"
 
 struct bulk_sweep; /* opaque */
 

@@ -12,10 +12,10 @@
  * 0.13.0, and keeps no damaged bytes of it.
  *
  * Thread: any that may block. */
-#ifndef STORAGE_KV_BULK_LEDGER_H
-#define STORAGE_KV_BULK_LEDGER_H
+#ifndef STORAGE_BODIES_BULK_LEDGER_H
+#define STORAGE_BODIES_BULK_LEDGER_H
 
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 #include "storage/kv/kv.h"
 
 struct bulk_ledger {

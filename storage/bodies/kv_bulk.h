@@ -9,10 +9,10 @@
  * counts for kv_has(). Any later put replaces it, because a row in KV_BODY hides the place.
  *
  * KV_BODY has kv_get(), kv_get_tier(), kv_iterate() and batches. */
-#ifndef STORAGE_KV_KV_BULK_H
-#define STORAGE_KV_KV_BULK_H
+#ifndef STORAGE_BODIES_KV_BULK_H
+#define STORAGE_BODIES_KV_BULK_H
 
-#include "storage/kv/bulk.h"
+#include "storage/bodies/bulk.h"
 #include "storage/kv/kv.h"
 
 /* Takes over `state`; `b` outlives it. It reads all places, and writes nothing. Never NULL. */
@@ -58,6 +58,8 @@ void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), 
 void kv_bulk_set_doubt(struct kv *kv, bool has_doubt);
 /* Returns true if an erasure waits for a rebuild of state/. */
 bool kv_bulk_delays_erasure(struct kv *kv);
+/* Implements kv_rocks_protect_replaced(). */
+void kv_bulk_protect_replaced(struct kv *rebuilt);
 /* Makes the next reads use the files, because a cached block can hide damage in its file. */
 void kv_bulk_drop_cache(struct kv *kv);
 /* Iterates over the chunks in bulk/ without reading them. Their files stay until it returns. */

@@ -1,0 +1,47 @@
+/* bulk_private.h: the state of bulk.h, shared by its files.
+ *
+ *   bulk.c        the list of files; writing and reading chunks
+ *   bulk_files.c  links, trims and removes whole files */
+#ifndef STORAGE_BODIES_BULK_PRIVATE_H
+#define STORAGE_BODIES_BULK_PRIVATE_H
+
+#include "storage/base/direct_write.h"
+#include "storage/bodies/bulk.h"
+
+#include <pthread.h>
+
+#define SUFFIX ".bulk"
+
+struct bulk {
+	/* Fixed. */
+	char *dir;
+	uint64_t file_bytes;
+	uint32_t last_inherited; /* this process writes only files above it */
+
+	pthread_mutex_t lock;
+	struct bulk_file *files; /* ascending; that of this run is the last */
+	size_t count;
+	struct bulk_reader *readers;
+	uint64_t now;
+	uint32_t *needed; /* by log/ */
+	size_t needed_count;
+	uint32_t ended; /* files up to this one get no more chunks */
+	bool adding;    /* the newest one does, at this moment */
+
+	/* The log writer's. */
+	int fd;             /* -1: the file is not made yet */
+	uint32_t number;    /* of the file that is written; 0: none */
+	uint64_t end;       /* behind what was added */
+	uint64_t kept_from; /* the page cache has let go of what is before */
+	struct span *added; /* stands from `added_at` to `end` */
+	size_t added_count;
+	uint64_t added_at;
+	struct direct_write direct;
+};
+
+/* Reads the list of the files that are no longer written from the directory. */
+int bulk_refresh_files(struct bulk *b);
+/* Returns NULL if the file is not listed. The caller holds the lock. */
+struct bulk_file *bulk_listed_file(const struct bulk *b, uint32_t number);
+
+#endif
