@@ -374,7 +374,8 @@ int identity_found(const char *dir, const struct db_identity *id, struct buf *wh
 	    text_parse(text, &old) != OK || old.clustered)
 		return identity_join(dir, id, why);
 	old.clustered = own.clustered = true;
-	int rc = is_same(&old, &own) ? identity_write(path, &own) : ERR_EXISTS;
+	int rc = is_same(&old, &own) ? write_with_protocol(path, &own, protocol_in(text))
+				     : ERR_EXISTS;
 	if (rc == ERR_EXISTS)
 		buf_printf(why, "%s: belongs to a standalone node (%u of %s, with %u partitions)",
 			   path, old.node, old.cluster, old.partitions);
@@ -418,13 +419,16 @@ int identity_leave(const char *dir, const struct db_identity *id, struct buf *wh
 	struct db_identity own = *id;
 	size_t lineage = cluster_lineage_offset(id->cluster);
 	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
 
 	own.clustered = false;
 	own.node = 1;
 	uuid_draw(own.cluster);
 	memcpy(own.cluster + lineage, id->cluster + lineage, sizeof(own.cluster) - lineage);
-	int rc = identity_write(file_join(path, dir, "node"), &own);
+	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
 
+	if (rc == OK) /* the data keeps its formats */
+		rc = write_with_protocol(path, &own, protocol_in(text));
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path, why_not(rc));
 	for (size_t i = 0; rc == OK && i < sizeof(others) / sizeof(others[0]); i++)
