@@ -306,7 +306,7 @@ room(server/admin/routes USES server/standby replication/standby
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
 	storage/change server/front server/auth server/config)
 include(server/console/files.cmake)
-room(server/status USES server/admin server/config server/net replication replication/coordinator
+room(server/status USES storage/bodies server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
 	storage/cold storage/datadir storage/erase storage/scrub replication/packer storage/objects
 	storage/pack storage/packer)
@@ -373,6 +373,7 @@ enable_testing()
 pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
 set(LIBS_test_cpus tm_storage_base)
+set(LIBS_test_chunk_record tm_storage_bodies)
 set(LIBS_test_pack_format tm_storage_pack)
 set(LIBS_test_s3_lifecycle tm_storage_objects)
 set(LIBS_test_store_body tm_storage_state)
@@ -468,6 +469,8 @@ foreach(file ${SIM})
 endforeach()
 target_link_libraries(sim_domains PRIVATE tm_server_jobs)
 target_link_options(sim_domains PRIVATE -Wl,--wrap=router_op)
+target_link_options(sim_bodies PRIVATE -Wl,--wrap=file_write -Wl,--wrap=file_sync
+	-Wl,--wrap=file_sync_dir)
 target_link_options(sim_cold PRIVATE -Wl,--wrap=pack_id_generate)
 # Drivers: every tests/*/*_driver.c is a program with which tests in Python reach one module.
 file(GLOB DRIVERS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/*/*_driver.c)

@@ -113,7 +113,7 @@ static int write_index(struct snapshot_receiver *r, struct span piece)
 		return ERR_CORRUPT; /* the index precedes all rows */
 	if (r->index == NULL && r->index_bytes == 0 && r->ways.db->index != NULL &&
 	    !deletions_are_awaited(r->ways.db->deletions)) {
-		deletions_add_copy(r->ways.db->deletions);
+		deletions_add_index_copy(r->ways.db->deletions);
 		r->index = index_import_new(r->ways.db->index, r->sink.to);
 	}
 	if (r->index != NULL && !index_import_put(r->index, piece))
@@ -198,7 +198,9 @@ static void run_verify(struct snapshot_work *w)
 	struct snapshot_receiver *r = receiver_of(w);
 	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
 
-	r->result = row_sink_is_whole(&r->sink) ? verify_some(r, piece) : ERR_CORRUPT;
+	r->result = row_sink_finish(&r->sink);
+	if (r->result == OK)
+		r->result = verify_some(r, piece);
 	if (r->result == OK && row_place_is_end(&r->place))
 		r->result = verify_end(r);
 	/* The rows that the snapshot replaces may have the last intact copy of a chunk. */
@@ -222,6 +224,7 @@ static void run_delete(struct snapshot_work *w)
 	log_seq seq = r->index != NULL ? (log_seq){ 1 } : r->pos.seq; /* ER5 */
 
 	index_import_end(&r->index, store_pgen(r->ways.db->store, r->ways.partition).generation);
+	row_sink_discard(&r->sink);
 	r->result = generation_delete(r->ways.db->state_kv, r->sink.to);
 	deletions_add_copy_at(r->ways.db->deletions, r->ways.partition, seq);
 }

@@ -62,12 +62,12 @@ static int apply_queued(struct staging *s)
 	return rc;
 }
 
-static int read_back(const struct staging *s, uint64_t checksum)
+static int read_back(struct staging *s, uint64_t checksum)
 {
 	const struct row_stream rows = { .state = s->db->state_kv, .p = s->sink.to };
 	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
 	struct row_place at = { 0 };
-	int rc = row_sink_is_whole(&s->sink) ? OK : ERR_CORRUPT;
+	int rc = row_sink_finish(&s->sink);
 	size_t bytes;
 
 	while (rc == OK && !row_place_is_end(&at))

@@ -16,7 +16,8 @@ static const struct option rows[] = {
 		 "for at most a quarter of the deadline." },
 	{ "erasure.rate", OPTION_SIZE, AT(erasure.bytes_per_second), .min = 1024,
 	  .max = (uint64_t)1 << 40, .preset = "32M", .reloadable = true,
-	  .doc = "Average number of bytes per second that an erasure pass writes." },
+	  .doc = "Average number of bytes per second that an erasure pass writes. The same "
+		 "limit applies separately to the compression of large messages." },
 	{ "scrub.period", OPTION_DURATION, AT(scrub.period_ms),
 	  .max = (uint64_t)3650 * 24 * 3600 * 1000, .preset = "14d", .reloadable = true,
 	  .doc = "Time within which the node reads and verifies all its data in the background "

@@ -225,8 +225,8 @@ static int open_node(struct server *s)
 			 LOG_STR("data", c->data), LOG_STR("directory", "words"));
 	if (rc == OK) {
 		s->copy = data_copy_new(s->node->db, c->data);
-		s->eraser = s->node->eraser =
-			eraser_new(s->node->db, s->copy, s->node->scrubber, c->data);
+		s->eraser = s->node->eraser = eraser_new(s->node->db, s->copy, s->node->scrubber,
+							 c->data, &s->node->protocol);
 	}
 	buf_free(&why);
 	return rc;

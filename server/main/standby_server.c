@@ -282,11 +282,13 @@ struct scrubber *standby_scrubber_new(struct db *db, const char *dir, struct sta
 
 static void open_maintenance(struct standby_server *s)
 {
+	static const _Atomic unsigned newest_protocol =
+		PROTOCOL_NEWEST; /* as its file `node` demands */
 	struct node *n = &s->node;
 
 	n->scrubber = standby_scrubber_new(n->db, s->config->data, &s->repair);
 	s->backup = data_copy_new(n->db, s->config->data);
-	n->eraser = eraser_new(n->db, s->backup, n->scrubber, s->config->data);
+	n->eraser = eraser_new(n->db, s->backup, n->scrubber, s->config->data, &newest_protocol);
 	server_set_scrub(s->config, n);
 	server_set_erasure(s->config, n);
 	process_metrics_register(s->metrics);

@@ -6,6 +6,7 @@
 #include "storage/base/loop.h"
 #include "storage/base/metrics.h"
 #include "storage/base/workpool.h"
+#include "storage/bodies/bulk.h"
 #include "storage/cold/cold_cache.h"
 
 #include <assert.h>
@@ -157,6 +158,20 @@ STATE_VALUE(pending_compaction, "rocksdb.estimate-pending-compaction-bytes")
 STATE_VALUE(cache, "rocksdb.block-cache-usage")
 STATE_VALUE(keys, "rocksdb.estimate-num-keys")
 
+static double state_size(void *data)
+{
+	const struct node *n = data;
+
+	return state_sst_bytes(data) + property(n->db->state_kv, "rocksdb.total-blob-file-size");
+}
+
+static double landing_size(void *data)
+{
+	const struct node *n = data;
+
+	return (double)bulk_totals(n->db->bulk).landing_bytes;
+}
+
 static double bulk_size(void *data)
 {
 	const struct node *n = data;
@@ -214,6 +229,8 @@ static const struct row disk_rows[] = {
 	  "Free space on the disk of the data directory, excluding the reserve.", room_free_bytes },
 	{ METRIC_GAUGE, "tidemark_disk_total_bytes", "Size of the disk of the data directory.",
 	  room_total_bytes },
+	{ METRIC_GAUGE, "tidemark_state_bytes",
+	  "Size of the files in state/. A repair of them needs as much free space.", state_size },
 };
 
 static const struct row node_rows[] = {
@@ -276,6 +293,8 @@ static const struct row node_rows[] = {
 	  state_keys },
 	{ METRIC_GAUGE, "tidemark_bulk_bytes",
 	  "Bytes of large messages, which are stored outside of RocksDB.", bulk_size },
+	{ METRIC_GAUGE, "tidemark_bulk_uncompressed_bytes",
+	  "The part of tidemark_bulk_bytes that is not compressed yet.", landing_size },
 	{ METRIC_GAUGE, "tidemark_search_index_bytes", "Size of the search index on disk.",
 	  index_bytes },
 	{ METRIC_GAUGE, "tidemark_search_index_messages", "Messages in the search index.",

@@ -134,7 +134,7 @@ static int verify_state_files(struct verifier *s)
 
 		file->verdict = COPY_UNVERIFIED;
 		if (g_str_has_prefix(file->name, bulk_prefix) &&
-		    file_number(file->name + sizeof(bulk_prefix) - 1, ".bulk", &number))
+		    (number = bulk_file_named(file->name + sizeof(bulk_prefix) - 1)) != 0)
 			g_hash_table_insert(s->bulk_files, GUINT_TO_POINTER(number),
 					    GUINT_TO_POINTER(i + 1));
 		else
@@ -165,7 +165,7 @@ static void blame_file(struct verifier *s, uint32_t number)
 		file->verdict = COPY_DAMAGED;
 	if (file != NULL)
 		return;
-	file_path(name, "bulk", number, ".bulk");
+	bulk_path(name, "bulk", number);
 	g_hash_table_insert(s->bulk_files, GUINT_TO_POINTER(number),
 			    GSIZE_TO_POINTER(add_faulty_file(s, name) + 1));
 }
@@ -190,9 +190,10 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 	struct key_parts parts;
 	int rc = bulk_holds(bulk, place) ? OK : ERR_CORRUPT;
 
-	if (rc == OK && file != NULL && place->at + place->bytes > file->from)
-		rc = s->v->pacer.step(s->v->pacer.data, place->bytes) ? bulk_verify(bulk, place)
-								      : ERR_CLOSED;
+	if (rc == OK && file != NULL && bulk_place_end(place) > file->from)
+		rc = s->v->pacer.step(s->v->pacer.data, bulk_place_extent(place))
+			     ? bulk_verify(bulk, place)
+			     : ERR_CLOSED;
 	if (rc == OK || is_fatal(rc))
 		return rc;
 	if (!is_lost_with_place(s, key))

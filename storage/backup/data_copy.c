@@ -480,6 +480,14 @@ uint64_t data_copy_count(struct data_copy *c)
 }
 
 /* Each copy starts by removing the previous one. */
+bool data_copy_exists(struct data_copy *c)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	bool exists = c->state == DATA_COPY_IN_WORK || c->state == DATA_COPY_READY;
+	(void)pthread_mutex_unlock(&c->lock);
+	return exists;
+}
+
 bool data_copy_are_removed(struct data_copy *c, uint64_t count)
 {
 	(void)pthread_mutex_lock(&c->lock);

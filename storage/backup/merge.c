@@ -57,7 +57,10 @@ static int copy_rows(struct db *to, const struct row_stream *from, struct pgen p
 		if (rc == OK && s.check != NULL)
 			rc = s.check(s.data);
 	}
-	*ret_read = *ret_read && (rc < 0 || row_sink_is_whole(&sink));
+	if (rc == OK && *ret_read && (rc = row_sink_finish(&sink)) == ERR_CORRUPT) {
+		*ret_read = false;
+		rc = OK;
+	}
 	row_sink_free(&sink);
 	free(piece);
 	return rc;

@@ -43,6 +43,9 @@ const char *const crash_point_names[] = {
 	"flush.written",
 	"flush.persisted",
 	"log.truncated",
+	"compress.written",
+	"compress.synced",
+	"compress.placed",
 	"bulk.removed",
 	"recovery.adopted",
 	"recovery.replayed",
@@ -75,8 +78,9 @@ const char *const crash_point_names[] = {
 };
 
 const char *const fault_point_names[] = {
-	"log.write",   "log.read",   "state.write", "state.read", "flush.read", "state.flush",
-	"marks.write", "marks.sync", "bulk.write",  "bulk.read",  "test.fault", NULL,
+	"log.write",      "log.read",    "state.write", "state.read", "flush.read",
+	"state.flush",    "marks.write", "marks.sync",  "bulk.write", "bulk.read",
+	"compress.write", "test.fault",  NULL,
 };
 
 #if TIDEMARK_HOOKS

@@ -33,6 +33,14 @@ const char *const mistake_names[] = {
 	"late-rows-never",           /* flag changes are not written while more keep arriving */
 	"run-not-read",              /* a flag history row is continued without being read */
 
+	/* Those of bulk/ (tests/sim/sim_bodies.c). */
+	"bodies-not-synced",        /* BU1: a compressed file */
+	"bodies-removed-unflushed", /* BU2: the moves are not on the disk */
+	"bodies-readers-ignored",   /* BU2 */
+	"bodies-move-unchecked",    /* BM2: a deleted chunk gets a place */
+	"bodies-missed-in-transit", /* a lookup overlaps with the conversion */
+	"bodies-not-adopted",       /* a file is removed that an old copy of state/ needs */
+
 	/* The packer's (tests/sim/sim_cold.c). */
 	"cold-no-read-back",         /* CP3 */
 	"cold-repeated-put",         /* CP2: under the same name */

@@ -6,6 +6,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/bodies/bulk_private.h"
+#include "storage/bodies/chunk_record.h"
 
 #include <assert.h>
 #include <dirent.h>
@@ -26,12 +27,15 @@
 
 enum { CACHED_BYTES = 8 << 20 }; /* of what was written last, and up to twice that */
 enum { DISK_PARTS = 256 };       /* a file is one at most */
+enum { OFFSET_BITS = 40 };
+
+static const char landing_suffix[] = ".bulk", compressed_suffix[] = ".zst";
 
 void bulk_place_put(uint8_t out[static BULK_PLACE_BYTES], const struct bulk_place *p)
 {
 	be32_put(out, p->file);
 	be32_put(out + 4, p->bytes);
-	be64_put(out + 8, p->at);
+	be64_put(out + 8, (uint64_t)p->record_bytes << OFFSET_BITS | p->at);
 	be64_put(out + 16, p->sum);
 }
 
@@ -41,9 +45,34 @@ bool bulk_place_get(struct span bytes, struct bulk_place *ret)
 
 	if (bytes.bytes != BULK_PLACE_BYTES || be32_get(at) == 0)
 		return false;
-	*ret = (struct bulk_place){ be32_get(at), be32_get(at + 4), be64_get(at + 8),
-				    be64_get(at + 16) };
-	return ret->bytes <= LOG_ENTRY_MAX_BYTES;
+	uint64_t offset = be64_get(at + 8);
+
+	*ret = (struct bulk_place){ .file = be32_get(at),
+				    .bytes = be32_get(at + 4),
+				    .at = offset & ((UINT64_C(1) << OFFSET_BITS) - 1),
+				    .sum = be64_get(at + 16),
+				    .record_bytes = (uint32_t)(offset >> OFFSET_BITS) };
+	return ret->bytes <= LOG_ENTRY_MAX_BYTES && ret->record_bytes <= CHUNK_RECORD_MAX_BYTES &&
+	       bulk_is_compressed(ret->file) == (ret->record_bytes != 0);
+}
+
+const char *bulk_path(char ret[static PATH_MAX], const char *dir, uint32_t file)
+{
+	file_path(ret, dir, bulk_file_number(file),
+		  bulk_is_compressed(file) ? compressed_suffix : landing_suffix);
+	return ret;
+}
+
+uint32_t bulk_file_named(const char *name)
+{
+	uint32_t number = 0;
+
+	if (file_number(name, landing_suffix, &number))
+		return number < BULK_COMPRESSED ? number : 0;
+	return file_number(name, compressed_suffix, &number) && number > 0 &&
+			       number < BULK_COMPRESSED - 1
+		       ? number | BULK_COMPRESSED
+		       : 0;
 }
 
 uint64_t bulk_sum(struct span chunk)
@@ -61,13 +90,7 @@ static int ascending(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-static void file_add(struct bulk *b, uint32_t number, uint64_t bytes)
-{
-	b->files = mem_resize(b->files, b->count + 1, sizeof(b->files[0]));
-	b->files[b->count++] = (struct bulk_file){ .number = number, .bytes = bytes };
-}
-
-/* Appends the directory's files up to a number to `files`, ascending. */
+/* Appends the directory's files up to a number to `files`. */
 static int list_directory(const char *dir, uint32_t up_to, GArray *files)
 {
 	DIR *d = opendir(dir);
@@ -77,45 +100,99 @@ static int list_directory(const char *dir, uint32_t up_to, GArray *files)
 		return errno == ENOENT ? OK : file_error();
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is not shared. */
 	for (const struct dirent *e; (e = readdir(d)) != NULL;) {
-		struct bulk_file f = { 0 };
+		struct bulk_file f = { .number = bulk_file_named(e->d_name), .ended = true };
 
-		if (!file_number(e->d_name, SUFFIX, &f.number) || f.number == 0 ||
-		    f.number > up_to || fstatat(dirfd(d), e->d_name, &st, 0) < 0)
+		if (f.number == 0 || bulk_file_number(f.number) > up_to ||
+		    fstatat(dirfd(d), e->d_name, &st, 0) < 0)
 			continue;
 		f.bytes = (uint64_t)st.st_size;
 		g_array_append_val(files, f);
 	}
 	closedir(d);
-	g_array_sort(files, ascending);
 	return OK;
 }
 
-/* Reads the list of the files up to a number from the directory, because the operator may have
- * removed a file or put one back. None of these files may be written any more. */
-static int refresh_files(struct bulk *b, uint32_t up_to)
+static bool is_ended(const struct bulk *b, const struct bulk_file *f)
 {
-	GArray *files = g_array_new(FALSE, FALSE, sizeof(struct bulk_file));
-	int rc = list_directory(b->dir, up_to, files);
+	return bulk_is_compressed(f->number) ? f->ended : f->number <= b->ended;
+}
+
+/* Returns the numbers of the files that are being written. The caller holds the lock. */
+static GHashTable *open_files(const struct bulk *b)
+{
+	GHashTable *open = g_hash_table_new(NULL, NULL);
+
+	if (b->number > b->ended)
+		g_hash_table_add(open, GUINT_TO_POINTER(b->number));
+	for (size_t i = 0; i < b->count; i++)
+		if (!is_ended(b, &b->files[i]))
+			g_hash_table_add(open, GUINT_TO_POINTER(b->files[i].number));
+	return open;
+}
+
+/* The operator may have removed a file or put one back. The files that are written during the
+ * listing keep their entries. */
+static int refresh_files(struct bulk *b, bool is_first)
+{
+	g_autoptr(GArray) found = g_array_new(FALSE, FALSE, sizeof(struct bulk_file));
 
 	pthread_mutex_lock(&b->lock);
-	for (size_t i = 0; i < b->count; i++)
-		if (rc < 0 || b->files[i].number > up_to)
-			g_array_append_val(files, b->files[i]);
-	b->count = files->len;
-	b->files = mem_resize(b->files, b->count, sizeof(b->files[0]));
-	if (b->count > 0)
-		memcpy(b->files, files->data, b->count * sizeof(b->files[0]));
+	uint32_t up_to = is_first ? UINT32_MAX : b->highest;
+	g_autoptr(GHashTable) open = open_files(b);
 	pthread_mutex_unlock(&b->lock);
-	g_array_unref(files);
-	return rc;
+	int rc = list_directory(b->dir, up_to, found);
+
+	if (rc < 0)
+		return rc;
+	for (guint i = found->len; i-- > 0;)
+		if (g_hash_table_contains(
+			    open,
+			    GUINT_TO_POINTER(g_array_index(found, struct bulk_file, i).number)))
+			g_array_remove_index_fast(found, i);
+	g_array_sort(found, ascending);
+	pthread_mutex_lock(&b->lock);
+	struct bulk_file *before = b->files;
+	size_t count = b->count;
+
+	b->count = found->len;
+	b->files = mem_resize(NULL, b->count, sizeof(b->files[0]));
+	if (b->count > 0)
+		memcpy(b->files, found->data, b->count * sizeof(b->files[0]));
+	for (size_t i = 0; i < count; i++)
+		if (bulk_file_number(before[i].number) > up_to ||
+		    g_hash_table_contains(open, GUINT_TO_POINTER(before[i].number)))
+			*bulk_list_file(b, before[i].number) = before[i];
+	pthread_mutex_unlock(&b->lock);
+	free(before);
+	return OK;
 }
 
 int bulk_refresh_files(struct bulk *b)
 {
-	pthread_mutex_lock(&b->lock);
-	uint32_t ended = b->ended;
-	pthread_mutex_unlock(&b->lock);
-	return refresh_files(b, ended);
+	return refresh_files(b, false);
+}
+
+struct bulk_file *bulk_list_file(struct bulk *b, uint32_t number)
+{
+	struct bulk_file *listed = bulk_listed_file(b, number);
+	size_t i = b->count;
+
+	if (listed != NULL)
+		return listed;
+	b->files = mem_resize(b->files, ++b->count, sizeof(b->files[0]));
+	for (; i > 0 && b->files[i - 1].number > number; i--)
+		b->files[i] = b->files[i - 1];
+	b->files[i] = (struct bulk_file){ .number = number };
+	return &b->files[i];
+}
+
+void bulk_unlist_file(struct bulk *b, uint32_t number)
+{
+	struct bulk_file *listed = bulk_listed_file(b, number);
+
+	if (listed != NULL)
+		memmove(listed, listed + 1,
+			(--b->count - (size_t)(listed - b->files)) * sizeof(*listed));
 }
 
 struct bulk_file *bulk_listed_file(const struct bulk *b, uint32_t number)
@@ -156,12 +233,14 @@ int bulk_open_read_only(const char *dir, struct bulk **ret, struct buf *why)
 	b->fd = -1;
 	b->dir = mem_strdup(dir);
 	pthread_mutex_init(&b->lock, NULL);
-	if (refresh_files(b, UINT32_MAX) < 0 && errno != ENOENT) {
+	pthread_mutex_init(&b->directory_lock, NULL);
+	if (refresh_files(b, true) < 0 && errno != ENOENT) {
 		buf_printf(why, "%s: %s", dir, strerror(errno));
 		bulk_close(&b);
 		return file_error();
 	}
-	bulk_reserve(b, bulk_highest(b));
+	for (size_t i = 0; i < b->count; i++)
+		bulk_reserve(b, b->files[i].number);
 	b->file_bytes = file_bytes(b->dir);
 	*ret = b;
 	return OK;
@@ -186,6 +265,7 @@ void bulk_close(struct bulk **ret)
 	if (b->fd >= 0)
 		close(b->fd);
 	pthread_mutex_destroy(&b->lock);
+	pthread_mutex_destroy(&b->directory_lock);
 	free(b->needed);
 	free(b->added);
 	direct_write_free(&b->direct);
@@ -195,12 +275,14 @@ void bulk_close(struct bulk **ret)
 	*ret = NULL;
 }
 
-void bulk_reserve(struct bulk *b, uint32_t number)
+void bulk_reserve(struct bulk *b, uint32_t file)
 {
+	uint32_t number = bulk_file_number(file);
+
 	pthread_mutex_lock(&b->lock);
-	if (number > b->number) {
+	if (number > b->highest) {
 		assert(b->fd < 0 && b->added_count == 0);
-		b->number = b->ended = b->last_inherited = number;
+		b->highest = b->number = b->ended = b->last_inherited = number;
 	}
 	pthread_mutex_unlock(&b->lock);
 }
@@ -208,7 +290,7 @@ void bulk_reserve(struct bulk *b, uint32_t number)
 uint32_t bulk_highest(struct bulk *b)
 {
 	pthread_mutex_lock(&b->lock);
-	uint32_t highest = MAX(b->ended, b->count > 0 ? b->files[b->count - 1].number : 0);
+	uint32_t highest = b->highest;
 	pthread_mutex_unlock(&b->lock);
 	return highest;
 }
@@ -223,7 +305,7 @@ static bool has_lost_open_file(const struct bulk *b)
 
 	if (b->fd < 0)
 		return false;
-	file_path(path, b->dir, b->number, SUFFIX);
+	bulk_path(path, b->dir, b->number);
 	return fstat(b->fd, &opened) < 0 || stat(path, &named) < 0 ||
 	       opened.st_ino != named.st_ino || (uint64_t)named.st_size < b->end;
 }
@@ -235,8 +317,10 @@ static void begin_adding(struct bulk *b)
 	pthread_mutex_lock(&b->lock);
 	bool another = b->number <= b->ended || b->end >= b->file_bytes || is_lost;
 
-	if (another)
-		b->ended = b->number;
+	if (another) {
+		b->ended = b->highest;
+		b->number = ++b->highest;
+	}
 	b->adding = true;
 	pthread_mutex_unlock(&b->lock);
 	if (!another)
@@ -244,7 +328,6 @@ static void begin_adding(struct bulk *b)
 	if (b->fd >= 0)
 		close(b->fd);
 	b->fd = -1;
-	b->number++;
 	b->end = 0;
 	b->kept_from = 0;
 }
@@ -257,7 +340,9 @@ struct bulk_place bulk_add(struct bulk *b, struct span chunk, uint64_t sum)
 	}
 	b->end += direct_gap(b->end);
 	b->added = mem_resize(b->added, b->added_count + 1, sizeof(b->added[0]));
-	struct bulk_place p = { b->number, (uint32_t)chunk.bytes, b->end, sum };
+	struct bulk_place p = {
+		.file = b->number, .bytes = (uint32_t)chunk.bytes, .at = b->end, .sum = sum
+	};
 
 	b->added[b->added_count++] = chunk;
 	b->end += chunk.bytes;
@@ -268,13 +353,11 @@ static int file_make(struct bulk *b)
 {
 	char path[PATH_MAX];
 
-	file_path(path, b->dir, b->number, SUFFIX);
-	b->fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	b->fd = open(bulk_path(path, b->dir, b->number), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (b->fd < 0)
 		return file_error();
 	pthread_mutex_lock(&b->lock);
-	if (b->count == 0 || b->files[b->count - 1].number != b->number)
-		file_add(b, b->number, 0);
+	(void)bulk_list_file(b, b->number);
 	pthread_mutex_unlock(&b->lock);
 	int rc = file_sync_dir(b->dir);
 	if (rc < 0) {
@@ -314,115 +397,70 @@ int bulk_write(struct bulk *b)
 	let_go(b);
 	b->added_count = 0;
 	pthread_mutex_lock(&b->lock);
-	b->files[b->count - 1].bytes = b->end;
+	bulk_list_file(b, b->number)->bytes = b->end;
 	b->adding = false;
 	pthread_mutex_unlock(&b->lock);
 	return OK;
 }
 
+/* Returns the index of the first needed file that is not below `file`. The caller holds the lock. */
+static size_t find_needed(const struct bulk *b, uint32_t file)
+{
+	size_t lo = 0;
+
+	for (size_t hi = b->needed_count; lo < hi;) {
+		size_t middle = lo + (hi - lo) / 2;
+
+		if (b->needed[middle] < file)
+			lo = middle + 1;
+		else
+			hi = middle;
+	}
+	return lo;
+}
+
+static bool is_needed(const struct bulk *b, uint32_t file)
+{
+	size_t i = find_needed(b, file);
+
+	return i < b->needed_count && b->needed[i] == file;
+}
+
+static void add_needed(struct bulk *b, uint32_t file)
+{
+	if (is_needed(b, file))
+		return;
+	size_t i = find_needed(b, file);
+
+	b->needed = mem_resize(b->needed, b->needed_count + 1, sizeof(b->needed[0]));
+	memmove(b->needed + i + 1, b->needed + i, (b->needed_count++ - i) * sizeof(b->needed[0]));
+	b->needed[i] = file;
+}
+
 void bulk_log_needs(struct bulk *b, const uint32_t *files, size_t count)
 {
 	pthread_mutex_lock(&b->lock);
-	b->needed = mem_resize(b->needed, count, sizeof(b->needed[0]));
-	if (count > 0)
-		memcpy(b->needed, files, count * sizeof(b->needed[0]));
-	b->needed_count = count;
+	b->needed_count = 0;
+	for (size_t i = 0; i < count; i++)
+		add_needed(b, files[i]);
 	pthread_mutex_unlock(&b->lock);
 }
 
 void bulk_log_needs_also(struct bulk *b, uint32_t file)
 {
 	pthread_mutex_lock(&b->lock);
-	b->needed = mem_resize(b->needed, b->needed_count + 1, sizeof(b->needed[0]));
-	b->needed[b->needed_count++] = file;
+	add_needed(b, file);
 	pthread_mutex_unlock(&b->lock);
-}
-
-/* ---- reading ---- */
-
-void bulk_enter(struct bulk *b, struct bulk_reader *r)
-{
-	pthread_mutex_lock(&b->lock);
-	*r = (struct bulk_reader){ b->now, b->readers };
-	b->readers = r;
-	pthread_mutex_unlock(&b->lock);
-}
-
-void bulk_leave(struct bulk *b, struct bulk_reader *r)
-{
-	pthread_mutex_lock(&b->lock);
-	struct bulk_reader **at = &b->readers;
-
-	while (*at != r)
-		at = &(*at)->next;
-	*at = r->next;
-	pthread_mutex_unlock(&b->lock);
-}
-
-int bulk_read(struct bulk *b, const struct bulk_place *p, void *to)
-{
-	char path[PATH_MAX];
-	int rc = FAULT_POINT("bulk.read");
-
-	if (rc < 0)
-		return rc;
-	if (bulk_place_is_lost(p))
-		return ERR_CORRUPT;
-	file_path(path, b->dir, p->file, SUFFIX);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
-		return ERR_NO_MEMORY;
-	if (fd < 0)
-		return errno == ENOENT ? ERR_CORRUPT : ERR_IO;
-	rc = file_read(fd, p->at, to, p->bytes);
-	close(fd);
-	if (rc == OK && bulk_sum(span_of(to, p->bytes)) != p->sum)
-		rc = ERR_CORRUPT;
-	return rc;
-}
-
-static void evict_chunk(const struct bulk *b, const struct bulk_place *p)
-{
-	char path[PATH_MAX];
-
-	file_path(path, b->dir, p->file, SUFFIX);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return;
-	(void)posix_fadvise(fd, (off_t)p->at, (off_t)(p->bytes + direct_gap(p->at + p->bytes)),
-			    POSIX_FADV_DONTNEED);
-	close(fd);
-}
-
-int bulk_verify(struct bulk *b, const struct bulk_place *p)
-{
-	void *chunk = mem_alloc(p->bytes);
-
-	evict_chunk(b, p);
-	int rc = bulk_read(b, p, chunk);
-	evict_chunk(b, p);
-	free(chunk);
-	return rc;
-}
-
-bool bulk_holds(struct bulk *b, const struct bulk_place *p)
-{
-	pthread_mutex_lock(&b->lock);
-	const struct bulk_file *f = bulk_listed_file(b, p->file);
-	bool holds = f != NULL && p->at + p->bytes <= f->bytes;
-	pthread_mutex_unlock(&b->lock);
-	return holds;
 }
 
 int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy)
 {
 	char path[PATH_MAX];
 
-	if (p->file <= b->last_inherited || !bulk_holds(b, p))
+	if (bulk_is_compressed(p->file) || p->file <= b->last_inherited || !bulk_holds(b, p))
 		return ERR_UNSUPPORTED;
 	assert(copy.bytes == p->bytes && bulk_sum(copy) == p->sum);
-	file_path(path, b->dir, p->file, SUFFIX);
-	int fd = open(path, O_WRONLY | O_CLOEXEC);
+	int fd = open(bulk_path(path, b->dir, p->file), O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
 		return errno == ENOENT ? ERR_UNSUPPORTED : file_error();
 	int rc = file_write(fd, p->at, copy.at, copy.bytes);
@@ -436,22 +474,25 @@ int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy)
 
 static bool is_settled(const struct bulk *b, uint32_t number)
 {
-	for (size_t i = 0; i < b->needed_count; i++)
-		if (b->needed[i] == number)
-			return false;
-	return number <= b->ended;
+	if (!bulk_is_compressed(number))
+		return number <= b->ended && !is_needed(b, number);
+	const struct bulk_file *f = bulk_listed_file(b, number);
+
+	return f == NULL || f->ended;
 }
 
 size_t bulk_files(struct bulk *b, struct bulk_file **ret)
 {
+	pthread_mutex_lock(&b->directory_lock);
 	(void)bulk_refresh_files(b); /* after an error, the previous list applies */
+	pthread_mutex_unlock(&b->directory_lock);
 	pthread_mutex_lock(&b->lock);
 	size_t count = b->count;
 
 	*ret = mem_alloc(count * sizeof(**ret));
 	for (size_t i = 0; i < count; i++) {
 		(*ret)[i] = b->files[i];
-		(*ret)[i].ended = b->files[i].number <= b->ended;
+		(*ret)[i].ended = is_ended(b, &b->files[i]);
 		(*ret)[i].settled = is_settled(b, b->files[i].number);
 	}
 	pthread_mutex_unlock(&b->lock);
@@ -469,18 +510,33 @@ bool bulk_is_settled(struct bulk *b, uint32_t file)
 void bulk_end_file(struct bulk *b, uint32_t file)
 {
 	pthread_mutex_lock(&b->lock);
+	assert(file <= b->highest);
 	if (!b->adding && b->ended < file)
 		b->ended = file;
 	pthread_mutex_unlock(&b->lock);
 }
 
-uint64_t bulk_bytes(struct bulk *b)
+struct bulk_totals bulk_totals(struct bulk *b)
 {
-	uint64_t sum = 0;
+	struct bulk_totals t = { 0 };
 
 	pthread_mutex_lock(&b->lock);
-	for (size_t i = 0; i < b->count; i++)
-		sum += b->files[i].bytes;
+	for (size_t i = 0; i < b->count; i++) {
+		const struct bulk_file *f = &b->files[i];
+
+		t.bytes += f->bytes;
+		if (bulk_is_compressed(f->number))
+			continue;
+		t.landing_bytes += f->bytes;
+		t.settled_landing_bytes += is_settled(b, f->number) ? f->bytes : 0;
+		if (!is_ended(b, f))
+			t.open = *f;
+	}
 	pthread_mutex_unlock(&b->lock);
-	return sum;
+	return t;
+}
+
+uint64_t bulk_bytes(struct bulk *b)
+{
+	return bulk_totals(b).bytes;
 }

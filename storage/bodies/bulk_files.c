@@ -1,4 +1,4 @@
-/* bulk_files.c: links, trims and removes whole files of bulk.h. */
+/* bulk_files.c: creates, links, trims and removes whole files of bulk.h. */
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
@@ -8,13 +8,89 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glib.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TRIMMED_SUFFIX ".bulk.new"
 enum { TRIM_PAGE_BYTES = 4096 };
+
+/* ---- new compressed files ---- */
+
+void bulk_set_gate(struct bulk *b, const struct compression_gate *gate)
+{
+	assert(atomic_load(&b->gate) == NULL);
+	atomic_store(&b->gate, gate);
+}
+
+bool bulk_compresses(struct bulk *b)
+{
+	const struct compression_gate *gate = atomic_load(&b->gate);
+
+	if (!atomic_load(&b->compresses) && gate != NULL && gate->is_open(gate->data))
+		atomic_store(&b->compresses, true);
+	return atomic_load(&b->compresses);
+}
+
+int bulk_create_compressed(struct bulk *b, uint32_t *ret_file, int *ret_fd)
+{
+	const struct compression_gate *gate = atomic_load(&b->gate);
+	char path[PATH_MAX];
+
+	assert(atomic_load(&b->compresses));
+	int rc = atomic_load(&b->is_announced) ? OK : gate->announce(gate->data);
+
+	if (rc < 0)
+		return rc;
+	atomic_store(&b->is_announced, true);
+	pthread_mutex_lock(&b->lock);
+	uint32_t file = ++b->highest | BULK_COMPRESSED;
+
+	(void)bulk_list_file(b, file);
+	pthread_mutex_unlock(&b->lock);
+	int fd = open(bulk_path(path, b->dir, file), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+	if (fd < 0) {
+		rc = file_error();
+		pthread_mutex_lock(&b->lock);
+		bulk_unlist_file(b, file);
+		pthread_mutex_unlock(&b->lock);
+		return rc;
+	}
+	*ret_file = file;
+	*ret_fd = fd;
+	return OK;
+}
+
+int bulk_fill_compressed(struct bulk *b, uint32_t file, uint64_t bytes)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	pthread_mutex_lock(&b->lock);
+	bulk_list_file(b, file)->bytes = bytes;
+	pthread_mutex_unlock(&b->lock);
+	/* The originals are about to be deleted, so the file must not have been removed. */
+	if (stat(bulk_path(path, b->dir, file), &st) < 0 || (uint64_t)st.st_size != bytes)
+		return ERR_IO;
+	return file_sync_dir(b->dir);
+}
+
+void bulk_end_compressed(struct bulk *b, uint32_t file)
+{
+	pthread_mutex_lock(&b->lock);
+	bulk_list_file(b, file)->ended = true;
+	pthread_mutex_unlock(&b->lock);
+}
+
+void bulk_discard_compressed(struct bulk *b, uint32_t file)
+{
+	bulk_end_compressed(b, file);
+	bulk_remove(b, file);
+}
+
+/* ---- links ---- */
 
 static uint64_t made_ns(const char *path)
 {
@@ -25,22 +101,25 @@ static uint64_t made_ns(const char *path)
 	return (uint64_t)st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
 }
 
-/* Under the lock: what is removed meanwhile is none of ours any more. */
-static int link_all(const struct bulk *b, const char *to, struct buf *sizes)
+static int link_all(struct bulk *b, const char *to, struct buf *sizes)
 {
 	char from[PATH_MAX], path[PATH_MAX];
 
-	for (size_t i = 0; i < b->count; i++) {
-		file_path(from, b->dir, b->files[i].number, SUFFIX);
-		file_path(path, to, b->files[i].number, SUFFIX);
-		if (link(from, path) < 0) {
+	pthread_mutex_lock(&b->lock);
+	size_t count = b->count;
+	g_autofree struct bulk_file *files = g_memdup2(b->files, count * sizeof(*files));
+	pthread_mutex_unlock(&b->lock);
+	for (size_t i = 0; i < count; i++) {
+		if (bulk_is_compressed(files[i].number) && !files[i].ended && files[i].bytes == 0)
+			continue;
+		if (link(bulk_path(from, b->dir, files[i].number),
+			 bulk_path(path, to, files[i].number)) < 0) {
 			if (errno != ENOENT || access(from, F_OK) == 0)
 				return file_error();
 			continue; /* the rows of the copy show what is missing */
 		}
 		buf_printf(sizes, "%s %llu %llu\n", strrchr(path, '/') + 1,
-			   (unsigned long long)b->files[i].bytes,
-			   (unsigned long long)made_ns(path));
+			   (unsigned long long)files[i].bytes, (unsigned long long)made_ns(path));
 	}
 	return OK;
 }
@@ -54,24 +133,25 @@ int bulk_link(struct bulk *b, const char *to)
 	(void)snprintf(path, sizeof(path), "%s/sizes", dir);
 	int rc = file_make_dir(dir);
 
+	pthread_mutex_lock(&b->directory_lock);
 	if (rc == OK)
 		rc = bulk_refresh_files(b);
-	pthread_mutex_lock(&b->lock);
 	if (rc == OK)
 		rc = link_all(b, dir, &sizes);
-	pthread_mutex_unlock(&b->lock);
+	pthread_mutex_unlock(&b->directory_lock);
 	if (rc == OK)
 		rc = file_replace(path, sizes.at, sizes.bytes);
 	buf_free(&sizes);
 	return rc;
 }
 
-uint64_t bulk_now(struct bulk *b)
+/* ---- removal ---- */
+
+static const char *trimmed_path(char ret[static PATH_MAX], const struct bulk *b, uint32_t file)
 {
-	pthread_mutex_lock(&b->lock);
-	uint64_t now = ++b->now;
-	pthread_mutex_unlock(&b->lock);
-	return now;
+	bulk_path(ret, b->dir, file);
+	(void)g_strlcat(ret, ".new", PATH_MAX);
+	return ret;
 }
 
 /* The writer may still have it open: it gives its room back at once, unless a copy has it, too. */
@@ -84,38 +164,20 @@ static int file_remove(const char *path)
 	return unlink(path);
 }
 
-/* The caller holds the lock. */
-static bool has_reader_before(const struct bulk *b, uint64_t since)
-{
-	for (const struct bulk_reader *r = b->readers; r != NULL; r = r->next)
-		if (r->began < since)
-			return true;
-	return false;
-}
-
-bool bulk_remove(struct bulk *b, uint32_t file, uint64_t since)
+void bulk_remove(struct bulk *b, uint32_t file)
 {
 	char path[PATH_MAX];
 
+	assert(bulk_is_settled(b, file));
+	pthread_mutex_lock(&b->directory_lock);
 	pthread_mutex_lock(&b->lock);
-	bool read = has_reader_before(b, since);
-
-	for (size_t i = 0; !read && i < b->count; i++)
-		if (b->files[i].number == file) {
-			b->count--;
-			memmove(b->files + i, b->files + i + 1,
-				(b->count - i) * sizeof(b->files[0]));
-		}
+	bulk_unlist_file(b, file);
 	pthread_mutex_unlock(&b->lock);
-	if (read)
-		return false;
-	file_path(path, b->dir, file, TRIMMED_SUFFIX); /* a crash may have left it */
-	(void)unlink(path);
-	file_path(path, b->dir, file, SUFFIX);
+	(void)unlink(trimmed_path(path, b, file)); /* a crash may have left it */
 	/* If it cannot be removed, the next listing finds it. */
-	if (file_remove(path) == 0)
+	if (file_remove(bulk_path(path, b->dir, file)) == 0)
 		CRASH_POINT("bulk.removed");
-	return true;
+	pthread_mutex_unlock(&b->directory_lock);
 }
 
 /* Copies a place page by page, so that a bad sector costs no more than its own bytes. */
@@ -124,7 +186,8 @@ static int copy_damaged_place(int from, int to, const struct bulk_place *p)
 	char page[TRIM_PAGE_BYTES];
 	int rc = OK;
 
-	for (uint64_t at = p->at, end = at + p->bytes; rc == OK && at < end; at += sizeof(page)) {
+	for (uint64_t at = p->at, end = bulk_place_end(p); rc == OK && at < end;
+	     at += sizeof(page)) {
 		ssize_t bytes = pread(from, page, MIN(sizeof(page), end - at), (off_t)at);
 
 		if (bytes > 0)
@@ -150,34 +213,29 @@ static int write_trimmed(int from, const char *path, const struct bulk_place *ke
 }
 
 /* The old file is not changed, because a copy of the data directory may have a link to it. */
-int bulk_trim(struct bulk *b, uint32_t file, uint64_t since, const struct bulk_place *kept,
-	      size_t count)
+int bulk_trim(struct bulk *b, uint32_t file, const struct bulk_place *kept, size_t count)
 {
 	char path[PATH_MAX], trimmed[PATH_MAX];
 	struct stat st;
 
 	assert(bulk_is_settled(b, file) && count > 0);
-	pthread_mutex_lock(&b->lock);
-	bool read = has_reader_before(b, since);
-	pthread_mutex_unlock(&b->lock);
-	if (read)
-		return ERR_BUSY;
-	file_path(path, b->dir, file, SUFFIX);
-	file_path(trimmed, b->dir, file, TRIMMED_SUFFIX);
-	int old = open(path, O_RDWR | O_CLOEXEC);
+	int old = open(bulk_path(path, b->dir, file), O_RDWR | O_CLOEXEC);
 
 	if (old < 0)
 		return errno == ENOENT ? OK : file_error();
-	int rc = write_trimmed(old, trimmed, kept, count);
+	int rc = write_trimmed(old, trimmed_path(trimmed, b, file), kept, count);
 
-	pthread_mutex_lock(&b->lock); /* for link_all() */
-	struct bulk_file *listed = bulk_listed_file(b, file);
-
+	pthread_mutex_lock(&b->directory_lock);
 	if (rc == OK)
 		rc = file_rename(trimmed, path);
-	if (listed != NULL && stat(path, &st) == 0)
-		listed->bytes = (uint64_t)st.st_size;
-	pthread_mutex_unlock(&b->lock);
+	if (stat(path, &st) == 0) {
+		pthread_mutex_lock(&b->lock);
+		*bulk_list_file(b, file) = (struct bulk_file){ .number = file,
+							       .bytes = (uint64_t)st.st_size,
+							       .ended = true };
+		pthread_mutex_unlock(&b->lock);
+	}
+	pthread_mutex_unlock(&b->directory_lock);
 	if (rc < 0)
 		(void)unlink(trimmed);
 	else if (fstat(old, &st) == 0 && st.st_nlink == 0 && ftruncate(old, 0) < 0)

@@ -31,7 +31,7 @@ static int scan_place(void *data, struct span key, struct span value)
 	if (!bulk_place_get(value, &p))
 		return ERR_CORRUPT;
 	if (!bulk_place_is_lost(&p))
-		scan->highest = MAX(scan->highest, p.file);
+		scan->highest = MAX(scan->highest, bulk_file_number(p.file));
 	scan->lacks_chunks = scan->lacks_chunks || !bulk_holds(scan->bulk, &p);
 	return OK;
 }

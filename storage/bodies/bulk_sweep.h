@@ -1,43 +1,68 @@
-/* bulk_sweep.h: takes back the room of chunks in bulk/ that nobody refers to any more.
+/* bulk_sweep.h: compresses the landing files of bulk/, and frees the space of deleted chunks.
  *
- * Bodies are deleted as rows of state/; a pass over the places that are left shows how much of each
- * file still counts. Where that is little, the next pass moves it into state/ itself. A file
- * without any is removed when that is on the disk (rule BU2).
+ * Bodies are deleted as rows of state/, so a *pass* over the remaining places shows how much of each
+ * file is still in use. bulk_choice.h then chooses the files to empty, and the next pass moves their
+ * chunks into new compressed files, or into state/ while those are not allowed. An empty file is
+ * removed when the moves are on the disk (BU2).
+ *
+ * A pass reads all places, so it starts only when 1/BULK_SWEEP_PART of the chunks has changed, or on
+ * request. Its cost thus follows the changes.
  *
  * A chunk that cannot be read keeps its place and its damaged bytes, and the rest of its file is
  * cut out. Nothing is deleted while state/ has unresolved damage.
  *
- * Thread: the flusher, which alone writes state/. */
+ * Thread: any; the steps may block, and exclude each other. */
 #ifndef STORAGE_BODIES_BULK_SWEEP_H
 #define STORAGE_BODIES_BULK_SWEEP_H
 
-#include "storage/bodies/bulk_ledger.h"
+#include "storage/bodies/bulk_choice.h"
+
+struct kv;
+
+enum { BULK_SWEEP_PART = 128 };
+
+/* The first argument of these functions comes from kv_bulk_new(). */
+
+/* Takes a short step. Returns 1 if the next one should follow soon, 0 if it should follow in a
+ * second, or the disk's error, after which another pass begins later. *ret_bytes is the work that it
+ * has done, for throttling. */
+int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes);
+/* Makes the next steps empty all settled landing files. bulk_compresses() must be true. */
+void bulk_sweep_compress(struct kv *kv);
+
+/* The progress of an erasure. The caller sets the first two fields, and zeroes the others. */
+struct bulk_erasure {
+	uint32_t last_file;          /* the number of the last landing file that it covers */
+	struct partition_set spared; /* whose compressed files have nothing to erase */
+
+	bool is_begun;
+	uint64_t written_bytes; /* by the last step */
+	/* At the end: the partitions with missing or damaged files, which may be put back later. */
+	struct partition_set lacking;
+};
+
+/* Takes a step toward emptying and removing each file that contains a deleted chunk. Returns 1 if
+ * more steps are needed and 0 at the end. After an error the step can be repeated: ERR_WOULD_WAIT
+ * means that the log or a mover still needs a file, ERR_BUSY that a reader does, and ERR_CORRUPT
+ * that state/ awaits a rebuild. */
+int bulk_sweep_erase(struct kv *kv, struct bulk_erasure *e);
+
+/* ---- for kv_bulk.c; these never block ---- */
 
 struct bulk_sweep; /* opaque */
 
-/* `state` (without kv_bulk.h), `b` and `ledger` are the caller's. */
-struct bulk_sweep *bulk_sweep_new(struct kv *state, struct bulk *b, struct bulk_ledger *ledger);
+struct bulk_sweep *bulk_sweep_new(struct kv *kv);
 void bulk_sweep_free(struct bulk_sweep **s); /* accepts NULL, leaves NULL */
-/* Bodies were deleted: a pass may be worth it. */
+/* Records that a chunk was deleted. */
 void bulk_sweep_hint(struct bulk_sweep *s);
-/* Makes the next pass begin soon. Thread: any. */
+/* Makes the next pass begin soon. */
 void bulk_sweep_request(struct bulk_sweep *s);
 /* While many more deletions are expected, only files that are nearly empty are emptied, because the
- * chunks of the others would be copied just before they are deleted. Thread: any. */
+ * chunks of the others would be copied just before they are deleted. */
 void bulk_sweep_expect_deletions(struct bulk_sweep *s, bool expects);
-/* Suspends the sweep for damage that no read of `state` has met yet. Thread: any. */
-void bulk_sweep_set_doubt(struct bulk_sweep *s, bool has_doubt);
-/* What was written to `state` and was not on the disk may be gone: begin anew. */
-void bulk_sweep_again(struct bulk_sweep *s);
-/* Room is short: the next pass begins soon, if anything was deleted. */
-void bulk_sweep_hurry(struct bulk_sweep *s);
-/* What lives in old files finds no place elsewhere, and would with the reserve (room.h). */
+/* While the disk is nearly full, each deletion leads to a pass soon. */
+void bulk_sweep_hurry(struct bulk_sweep *s, bool hurries);
+/* Returns true if a file could be emptied only with the reserve (room.h). */
 bool bulk_sweep_lacks_room(const struct bulk_sweep *s);
-/* A small piece of the work; every second or so. OK, or what the disk said: the pass is given up,
- * another begins later. */
-int bulk_sweep_step(struct bulk_sweep *s);
-/* Implements kv_erase_bulk(): a file that contains any deleted chunk is emptied and removed.
- * Returns ERR_CORRUPT while the sweep is suspended. */
-int bulk_sweep_erase(struct bulk_sweep *s, struct kv_erasure *e);
 
 #endif

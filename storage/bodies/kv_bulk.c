@@ -3,6 +3,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
+#include "storage/base/mistakes.h"
 #include "storage/bodies/kv_bulk_private.h"
 #include "storage/kv/kv_rocks_replaced.h"
 #include "storage/kv/kv_rocksdb.h"
@@ -85,7 +86,7 @@ static int place_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 
 /* Between the looks it may have been moved from KV_PLACES to KV_BODY: hence the third. A place
  * also stands in for an unreadable row in KV_BODY, because a later put may have written it. */
-static int body_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
+static int look_for_body(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 {
 	struct bulk_reader reader;
 	int rc = state_get(k, a, KV_BODY, ret);
@@ -101,6 +102,43 @@ static int body_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 	else if (rc == ERR_NOT_FOUND && a->snapshot == NULL)
 		rc = state_get(k, a, KV_BODY, ret);
 	return noted(k, rc);
+}
+
+/* This order cannot miss a chunk that moves from KV_PLACES to KV_BODY. */
+static int look_for_row(struct kv_bulk *k, const struct asked *a, struct buf *ret)
+{
+	int rc = state_get(k, a, KV_PLACES, ret);
+
+	return rc == ERR_NOT_FOUND ? state_get(k, a, KV_BODY, ret) : rc;
+}
+
+typedef int (*lookup_fn)(struct kv_bulk *k, const struct asked *a, struct buf *ret);
+
+/* A lookup can miss a chunk that the conversion moves meanwhile. It is then repeated in a
+ * snapshot. */
+static int look_up(struct kv_bulk *k, const struct asked *a, lookup_fn fn, struct buf *ret)
+{
+	unsigned before = atomic_load(&k->row_moves);
+	struct kv_snapshot *s = NULL;
+	int rc = fn(k, a, ret);
+
+	if (rc != ERR_NOT_FOUND || a->snapshot != NULL ||
+	    (before % 2 == 0 && before == atomic_load(&k->row_moves)) ||
+	    mistake_active("bodies-missed-in-transit"))
+		return rc;
+	if (a->tier == KV_MEMORY)
+		return ERR_WOULD_WAIT;
+	rc = snapshot_take(&k->kv, &s);
+	if (rc < 0)
+		return rc;
+	rc = fn(k, &(struct asked){ state_snapshot(s), KV_ALL, a->key }, ret);
+	snapshot_release(&k->kv, s);
+	return rc;
+}
+
+static int body_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
+{
+	return look_up(k, a, look_for_body, ret);
 }
 
 static int get(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key,
@@ -121,16 +159,13 @@ static int get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span
 	return f == KV_BODY ? body_get(k, &a, ret) : noted(k, state_get(k, &a, f, ret));
 }
 
-/* A chunk only ever moves from KV_PLACES to KV_BODY, so this order cannot miss it. */
 static int has_row(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key)
 {
 	struct kv_bulk *k = bulk_of(kv);
 	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
 	struct buf value = { 0 };
-	int rc = f == KV_BODY ? state_get(k, &a, KV_PLACES, &value) : ERR_NOT_FOUND;
+	int rc = f == KV_BODY ? look_up(k, &a, look_for_row, &value) : state_get(k, &a, f, &value);
 
-	if (rc == ERR_NOT_FOUND)
-		rc = state_get(k, &a, f, &value);
 	buf_free(&value);
 	return noted(k, rc);
 }
@@ -335,7 +370,7 @@ static int iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 
 static struct kv_batch *batch_new(struct kv *kv)
 {
-	struct bulk_batch *b = mem_alloc(sizeof(*b));
+	struct bulk_batch *b = mem_zalloc(1, sizeof(*b));
 
 	b->head.kv = kv;
 	b->state = bulk_of(kv)->state->ops->batch_new(bulk_of(kv)->state);
@@ -348,8 +383,14 @@ static void batch_free(struct kv_batch *b)
 	free(b);
 }
 
+static struct bulk_batch *batch_of(struct kv_batch *b)
+{
+	return (struct bulk_batch *)b;
+}
+
 static void batch_clear(struct kv_batch *b)
 {
+	batch_of(b)->has_bodies = batch_of(b)->has_marks = batch_of(b)->has_ranges = false;
 	state_batch(b)->kv->ops->batch_clear(state_batch(b));
 }
 
@@ -364,9 +405,14 @@ static void batch_put(struct kv_batch *b, enum kv_family f, struct span key, str
 {
 	const struct kv_bulk *k = bulk_of(b->kv);
 
-	if (k->on_put != NULL && (f == KV_BODY || f == KV_PLACES))
-		k->on_put(k->put_data, key);
 	state_batch(b)->kv->ops->batch_put(state_batch(b), f, key, head, tail);
+	if (f != KV_BODY && f != KV_PLACES)
+		return;
+	batch_of(b)->has_bodies = true;
+	if (f == KV_BODY && bulk_convert_mark(state_batch(b), key, head.bytes + tail.bytes))
+		batch_of(b)->has_marks = true;
+	if (k->on_put != NULL)
+		k->on_put(k->put_data, key);
 }
 
 static void batch_put_place(struct kv_batch *b, enum kv_family f, struct span key,
@@ -386,6 +432,7 @@ static void batch_delete(struct kv_batch *b, enum kv_family f, struct span key)
 	ops->batch_delete(state_batch(b), f, key);
 	if (f != KV_BODY)
 		return;
+	batch_of(b)->has_bodies = true;
 	ops->batch_delete(state_batch(b), KV_PLACES, key);
 	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
@@ -397,8 +444,8 @@ static void batch_delete_range(struct kv_batch *b, enum kv_family f, struct kv_r
 	ops->batch_delete_range(state_batch(b), f, r);
 	if (f != KV_BODY)
 		return;
+	batch_of(b)->has_bodies = batch_of(b)->has_ranges = true;
 	ops->batch_delete_range(state_batch(b), KV_PLACES, r);
-	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
 
 static int write_batch(struct kv *kv, struct kv_batch *b, bool sync)
@@ -406,7 +453,17 @@ static int write_batch(struct kv *kv, struct kv_batch *b, bool sync)
 	struct kv_bulk *k = bulk_of(kv);
 
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
-	return noted(k, k->state->ops->write(k->state, state_batch(b), sync));
+	if (!batch_of(b)->has_bodies)
+		return noted(k, k->state->ops->write(k->state, state_batch(b), sync));
+	pthread_rwlock_rdlock(&k->moving); /* BM2 */
+	int rc = k->state->ops->write(k->state, state_batch(b), sync);
+
+	pthread_rwlock_unlock(&k->moving);
+	if (batch_of(b)->has_marks)
+		atomic_store(&k->has_marks, true);
+	if (batch_of(b)->has_ranges)
+		bulk_sweep_request(k->sweep);
+	return noted(k, rc);
 }
 
 static int flush(struct kv *kv)
@@ -421,12 +478,10 @@ static uint64_t tidy(struct kv *kv, bool hurry)
 	struct kv_bulk *k = bulk_of(kv);
 	uint64_t wanted = k->state->ops->tidy(k->state, hurry);
 
-	if (hurry) {
+	if (hurry)
 		bulk_sweep_expect_deletions(k->sweep, false);
-		bulk_sweep_hurry(k->sweep);
-	}
+	bulk_sweep_hurry(k->sweep, hurry);
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
-	(void)noted(k, bulk_sweep_step(k->sweep)); /* more room than it needs: no harm */
 	return hurry && bulk_sweep_lacks_room(k->sweep) ? UINT64_MAX : wanted;
 }
 
@@ -436,11 +491,13 @@ static int copy(struct kv *kv, const char *to)
 	struct kv_bulk *k = bulk_of(kv);
 	struct bulk_reader reader;
 
+	pthread_mutex_lock(&k->committing); /* BM3 */
 	bulk_enter(k->bulk, &reader);
 	int rc = noted(k, k->state->ops->copy(k->state, to));
 	if (rc == OK)
 		rc = bulk_link(k->bulk, to);
 	bulk_leave(k->bulk, &reader);
+	pthread_mutex_unlock(&k->committing);
 	return rc;
 }
 
@@ -453,7 +510,7 @@ static bool figure(struct kv *kv, const char *name, uint64_t *ret)
 
 /* ---- erasure ---- */
 
-static int note_erasure(struct kv_bulk *k, int rc)
+int kv_bulk_note_erasure(struct kv_bulk *k, int rc)
 {
 	if (rc == ERR_CORRUPT || (rc < 0 && kv_is_damaged(k->state)))
 		atomic_store(&k->delays_erasure, true);
@@ -462,20 +519,12 @@ static int note_erasure(struct kv_bulk *k, int rc)
 
 static int erase_state(struct kv *kv, struct kv_erasure *e)
 {
-	return note_erasure(bulk_of(kv), kv_erase(bulk_of(kv)->state, e));
-}
-
-static int erase_bulk(struct kv *kv, struct kv_erasure *e)
-{
-	struct kv_bulk *k = bulk_of(kv);
-
-	bulk_ledger_save(&k->ledger, k->state, k->bulk);
-	return note_erasure(k, bulk_sweep_erase(k->sweep, e));
+	return kv_bulk_note_erasure(bulk_of(kv), kv_erase(bulk_of(kv)->state, e));
 }
 
 static int new_manifest(struct kv *kv)
 {
-	return note_erasure(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
+	return kv_bulk_note_erasure(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
 }
 
 void kv_bulk_expect_deletions(struct kv *kv, bool expects)
@@ -483,11 +532,11 @@ void kv_bulk_expect_deletions(struct kv *kv, bool expects)
 	bulk_sweep_expect_deletions(bulk_of(kv)->sweep, expects);
 }
 
-int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e)
+int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e, bool is_thorough)
 {
-	if (e->stage == 0)
+	if (e->stage == 0 && !is_thorough)
 		bulk_sweep_request(bulk_of(kv)->sweep);
-	return noted(bulk_of(kv), kv_rocksdb_reclaim(bulk_of(kv)->state, e));
+	return noted(bulk_of(kv), kv_rocksdb_reclaim(bulk_of(kv)->state, e, is_thorough));
 }
 
 /* ---- opened again ---- */
@@ -520,17 +569,13 @@ static int replace(struct kv *kv, struct kv **with)
 {
 	struct kv_bulk *k = bulk_of(kv), *next = bulk_of(*with);
 
-	bulk_sweep_free(&next->sweep);
 	int rc = kv_replace(k->state, &next->state);
-	if (rc < 0) {
-		next->sweep = bulk_sweep_new(next->state, next->bulk, &next->ledger);
+
+	if (rc < 0)
 		return rc;
-	}
-	bulk_sweep_again(k->sweep);
 	atomic_store(&k->ledger.saved, 0);
 	atomic_store(&k->delays_erasure, false);
-	free(next);
-	*with = NULL;
+	kv_close(with);
 	return OK;
 }
 
@@ -562,9 +607,14 @@ static int state_create_beside(struct kv *kv, struct kv **ret)
 
 void kv_bulk_set_doubt(struct kv *kv, bool has_doubt)
 {
-	bulk_sweep_set_doubt(bulk_of(kv)->sweep, has_doubt);
+	atomic_store(&bulk_of(kv)->has_doubt, has_doubt);
 	if (!has_doubt)
 		atomic_store(&bulk_of(kv)->delays_erasure, false);
+}
+
+bool kv_bulk_is_in_doubt(struct kv_bulk *k)
+{
+	return atomic_load(&k->has_doubt) || kv_is_damaged(k->state);
 }
 
 bool kv_bulk_delays_erasure(struct kv *kv)
@@ -599,7 +649,9 @@ static void close_all(struct kv *kv)
 	struct kv_bulk *k = bulk_of(kv);
 
 	bulk_sweep_free(&k->sweep);
-	k->state->ops->close(k->state);
+	kv_close(&k->state);
+	pthread_mutex_destroy(&k->committing);
+	pthread_rwlock_destroy(&k->moving);
 	free(k);
 }
 
@@ -631,7 +683,6 @@ static const struct kv_ops ops = {
 	.replace = replace,
 	.epoch = epoch,
 	.erase = erase_state,
-	.erase_bulk = erase_bulk,
 	.new_manifest = new_manifest,
 	.is_damaged = state_is_damaged,
 	.files = state_files,
@@ -645,7 +696,9 @@ static struct kv_bulk *kv_bulk_wrap(struct kv *state, struct bulk *b)
 	k->kv = (struct kv){ .ops = &ops };
 	k->state = state;
 	k->bulk = b;
-	k->sweep = bulk_sweep_new(state, b, &k->ledger);
+	pthread_mutex_init(&k->committing, NULL);
+	pthread_rwlock_init(&k->moving, NULL);
+	k->sweep = bulk_sweep_new(&k->kv);
 	return k;
 }
 
@@ -660,6 +713,11 @@ struct kv *kv_bulk_new(struct kv *state, struct bulk *b)
 struct kv *kv_bulk_new_read_only(struct kv *state, struct bulk *b)
 {
 	return &kv_bulk_wrap(state, b)->kv;
+}
+
+struct bulk *kv_bulk_files(struct kv *kv)
+{
+	return kv_has_bulk(kv) ? bulk_of(kv)->bulk : NULL;
 }
 
 bool kv_has_bulk(const struct kv *kv)

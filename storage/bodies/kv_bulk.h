@@ -2,8 +2,8 @@
  *
  * In the flow: flusher -> [places into KV_PLACES, the rest as it is] -> RocksDB; readers <-
  * [bodies, wherever they are]. Whoever asks for KV_BODY gets bytes and sees nothing of places; a
- * body that is put with its bytes (a snapshot's) stands in KV_BODY itself. kv_tidy() is the
- * flusher's, and takes back room in bulk/ (bulk_sweep.h).
+ * chunk that is put with its bytes is stored in KV_BODY itself. If it is large, bulk_convert.h moves
+ * it to bulk/ later. Chunks thus move in both directions, and between files (bulk_sweep.h).
  *
  * A chunk is *lost* if its place is unreadable, or is BULK_PLACE_LOST. It reads as ERR_CORRUPT and
  * counts for kv_has(). Any later put replaces it, because a row in KV_BODY hides the place.
@@ -21,6 +21,8 @@ struct kv *kv_bulk_new(struct kv *state, struct bulk *b);
 struct kv *kv_bulk_new_read_only(struct kv *state, struct bulk *b);
 /* Returns true if `kv` comes from kv_bulk_new(). The stores of simulations do not. */
 bool kv_has_bulk(const struct kv *kv);
+/* Returns the files of such a store, and NULL for any other. */
+struct bulk *kv_bulk_files(struct kv *kv);
 
 /* ---- lost chunks; `kv` comes from kv_bulk_new() ---- */
 
@@ -41,8 +43,8 @@ bool kv_bulk_lacked_chunks(struct kv *kv);
 
 /* Implements bulk_sweep_expect_deletions(). Thread: any. */
 void kv_bulk_expect_deletions(struct kv *kv, bool expects);
-/* Takes a step of kv_rocksdb_reclaim(), and has bulk/ swept soon. */
-int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e);
+/* Takes a step of kv_rocksdb_reclaim(). Unless it is thorough, it also has bulk/ swept soon. */
+int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e, bool is_thorough);
 
 /* ---- for the scrubber; `kv` comes from kv_bulk_new() ---- */
 
@@ -54,7 +56,7 @@ typedef int (*kv_place_fn)(void *data, struct span key, const struct bulk_place 
 void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
 /* Likewise for each chunk that is put into a batch. Call it while nothing writes. */
 void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
-/* Implements bulk_sweep_set_doubt(). */
+/* Suspends the sweep and the conversion for damage that no read has met yet. Thread: any. */
 void kv_bulk_set_doubt(struct kv *kv, bool has_doubt);
 /* Returns true if an erasure waits for a rebuild of state/. */
 bool kv_bulk_delays_erasure(struct kv *kv);

@@ -56,7 +56,7 @@ int kv_bulk_place(struct kv *kv, const struct kv_snapshot *s, struct span key,
 	return noted(k, rc);
 }
 
-int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span key)
+static int look_for_chunk(struct kv *kv, const struct kv_snapshot *s, struct span key)
 {
 	struct kv_bulk *k = bulk_of(kv);
 	struct buf value = { 0 };
@@ -71,6 +71,18 @@ int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span k
 	if (rc == ERR_NOT_FOUND)
 		rc = placed == OK ? ERR_CORRUPT : placed;
 	return noted(k, rc);
+}
+
+int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span key)
+{
+	struct kv_snapshot *own = NULL;
+	int rc = look_for_chunk(kv, s, key);
+
+	/* The chunk may have moved meanwhile. */
+	if (rc < 0 && s == NULL && kv_snapshot(kv, &own) == OK)
+		rc = look_for_chunk(kv, own, key);
+	kv_release(kv, &own);
+	return rc;
 }
 
 void kv_bulk_put_lost(struct kv_batch *b, struct span key)

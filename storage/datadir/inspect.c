@@ -119,7 +119,7 @@ int inspect_open_state(const char *dir, size_t cache_bytes, struct kv **ret, str
 
 static bool is_log_or_bulk_file(const char *name)
 {
-	return g_str_has_suffix(name, ".log") || g_str_has_suffix(name, ".bulk");
+	return g_str_has_suffix(name, ".log") || bulk_file_named(name) != 0;
 }
 
 static bool is_state_leftover(const char *name)
@@ -211,7 +211,7 @@ static int look_for_bulk_file(void *data, struct span key, struct span value)
 	buf_free(&row);
 	if (!is_placed)
 		return 0;
-	file_path(path, search->dir, place.file, ".bulk");
+	bulk_path(path, search->dir, place.file);
 	if (access(path, F_OK) == 0 || errno != ENOENT)
 		return 0;
 	memcpy(search->missing, path, sizeof(path));

@@ -20,6 +20,7 @@ struct partition_facts {
 	uint64_t deleted_accounts; /* the highest count, because a refilled copy starts at 0 */
 	bool has_deletion;
 	bool had_copy;
+	bool has_chunks; /* to erase, in compressed files */
 };
 
 struct erase_aside {
@@ -45,9 +46,13 @@ static bool parse_line(const char *line, struct partition_facts *ret)
 	char *flags;
 	uint64_t count = strtoull(line, &flags, 10);
 
-	if (flags == line || strlen(flags) != strlen(" dc\n") || flags[0] != ' ')
+	bool is_short = strlen(flags) == strlen(" dc\n");
+
+	if (flags == line || (!is_short && strlen(flags) != strlen(" dcb\n")) || flags[0] != ' ')
 		return false;
-	*ret = (struct partition_facts){ count, flags[1] != '.', flags[2] != '.' };
+	*ret = (struct partition_facts){ count, flags[1] != '.', flags[2] != '.',
+					 is_short ? count > 0 || flags[1] != '.'
+						  : flags[3] != '.' };
 	return true;
 }
 
@@ -64,7 +69,8 @@ static void load_facts(struct erase_aside *a)
 
 		if (file == NULL || fgets(line, sizeof(line), file) == NULL || !parse_line(line, p))
 			*p = (struct partition_facts){ .deleted_accounts = known,
-						       .has_deletion = is_pending && known > 0 };
+						       .has_deletion = is_pending && known > 0,
+						       .has_chunks = is_pending || known > 0 };
 		p->had_copy |= has_copy(a, i);
 	}
 	if (file != NULL)
@@ -78,8 +84,9 @@ static void save_facts(struct erase_aside *a)
 	for (unsigned i = 0; i < a->state->partition_count; i++) {
 		const struct partition_facts *p = &a->partitions[i];
 
-		buf_printf(&text, "%" PRIu64 " %c%c\n", p->deleted_accounts,
-			   p->has_deletion ? 'd' : '.', p->had_copy ? 'c' : '.');
+		buf_printf(&text, "%" PRIu64 " %c%c%c\n", p->deleted_accounts,
+			   p->has_deletion ? 'd' : '.', p->had_copy ? 'c' : '.',
+			   p->has_chunks ? 'b' : '.');
 	}
 	a->is_saved = file_replace(a->path, text.at, text.bytes) == OK;
 	buf_free(&text);
@@ -122,8 +129,10 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 	assert(p.v < a->state->partition_count);
 	struct partition_facts *facts = &a->partitions[p.v];
 
-	if (has_deletion || erasure_has_new_deletions(facts->deleted_accounts, deleted_accounts))
+	if (has_deletion || erasure_has_new_deletions(facts->deleted_accounts, deleted_accounts)) {
 		set_flag(a, &facts->has_deletion, true);
+		set_flag(a, &facts->has_chunks, true);
+	}
 	if (deleted_accounts > facts->deleted_accounts) {
 		facts->deleted_accounts = deleted_accounts;
 		a->is_saved = false;
@@ -132,8 +141,35 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 
 void erase_aside_note_messages(struct erase_aside *a)
 {
-	for (unsigned i = 0; i < a->state->partition_count; i++)
+	for (unsigned i = 0; i < a->state->partition_count; i++) {
 		set_flag(a, &a->partitions[i].has_deletion, true);
+		set_flag(a, &a->partitions[i].has_chunks, true);
+	}
+}
+
+void erase_aside_suspect(struct erase_aside *a, partition_id p)
+{
+	assert(p.v < a->state->partition_count);
+	if (a->partitions[p.v].deleted_accounts > 0)
+		set_flag(a, &a->partitions[p.v].has_chunks, true);
+}
+
+/* A crash can lose the record of deleted messages, whereas each start counts the accounts. */
+void erase_aside_list_spared(const struct erase_aside *a, struct partition_set *ret)
+{
+	memset(ret, 0, sizeof(*ret));
+	for (unsigned i = 0; a->state->tracks_messages == 0 && i < a->state->partition_count; i++)
+		if (!a->partitions[i].has_chunks)
+			partition_set_add(ret, (uint16_t)i);
+}
+
+/* A deletion that arrived during the pass is pending, and may be in any partition. */
+void erase_aside_note_swept(struct erase_aside *a, const struct bulk_erasure *e)
+{
+	for (unsigned i = 0; a->state->pending == 0 && i < a->state->partition_count; i++)
+		if (!partition_set_has(&e->spared, (uint16_t)i) &&
+		    !partition_set_has(&e->lacking, (uint16_t)i))
+			set_flag(a, &a->partitions[i].has_chunks, false);
 }
 
 /* ---- items ---- */

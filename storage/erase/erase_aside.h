@@ -12,15 +12,17 @@
  * until the operator or aside_keeper.h deletes it.
  *
  * DIR/erasure-partitions has a line for each partition, for use after a restart: the
- * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, and "c"
- * for a copy that an item may contain; "." means no. Without a valid line, every deletion counts as
- * not erased while the eraser has any pending.
+ * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, "c" for a
+ * copy that an item may contain, and "b" if its compressed files in bulk/ may have chunks to erase;
+ * "." means no. Without a valid line, every deletion counts as not erased while the eraser has any
+ * pending, and always for bulk/.
  *
  * Thread: the eraser's. */
 #ifndef STORAGE_ERASE_ERASE_ASIDE_H
 #define STORAGE_ERASE_ERASE_ASIDE_H
 
 #include "storage/base/ids.h"
+#include "storage/bodies/bulk_sweep.h"
 #include "storage/erase/erasure_file.h"
 #include "storage/kv/aside.h"
 
@@ -37,6 +39,14 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 		       bool has_deletion);
 /* Records a deletion of messages that must be erased. Its partition is unknown. */
 void erase_aside_note_messages(struct erase_aside *a);
+/* Records that the partition has gained or lost rows, which may belong to any deleted account. */
+void erase_aside_suspect(struct erase_aside *a, partition_id p);
+
+/* Replaces *ret with the partitions whose compressed files have nothing to erase. */
+void erase_aside_list_spared(const struct erase_aside *a, struct partition_set *ret);
+/* Records that a whole pass has ended. It does not count for partitions that lack files, which may
+ * be put back. */
+void erase_aside_note_swept(struct erase_aside *a, const struct bulk_erasure *e);
 
 /* Times are in unix seconds, and 0 means none. */
 struct aside_backlog {

@@ -2,7 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/bodies/bulk.h"
+#include "storage/bodies/bulk_sweep.h"
 #include "storage/kv/rocks.h"
 #include "storage/log/log_hold.h"
 
@@ -36,7 +36,8 @@ struct erase_pass {
 	/* Of the current pass. */
 	bool is_done[PARTS];
 	bool is_urgent;
-	struct kv_erasure log, bulk;
+	struct kv_erasure log;
+	struct bulk_erasure bulk;
 	bool has_copy_count;
 	uint64_t copy_count;
 	uint64_t written_bytes; /* by the current step */
@@ -142,12 +143,8 @@ static int erase_log(struct erase_pass *p)
 /* The newest file of bulk/ is ended first, so that the targets include the entries that use it. */
 static int choose_targets(struct erase_pass *p)
 {
-	struct bulk_file *files = NULL;
-	size_t count = bulk_files(p->o.db->bulk, &files);
-
-	p->bulk.last_file = count == 0 ? 0 : files[count - 1].number;
-	free(files);
-	bulk_end_file(p->o.db->bulk, (uint32_t)p->bulk.last_file);
+	p->bulk.last_file = bulk_highest(p->o.db->bulk);
+	bulk_end_file(p->o.db->bulk, p->bulk.last_file);
 	return advance_targets(p);
 }
 
@@ -193,16 +190,16 @@ static int erase_index(struct erase_pass *p)
 static int erase_bulk(struct erase_pass *p)
 {
 	struct db *db = p->o.db;
-	int rc = flusher_hold(db->flusher);
 
-	if (rc == OK)
-		rc = kv_erase_bulk(db->state_kv, &p->bulk);
-	flusher_go_on(db->flusher);
+	if (!p->bulk.is_begun)
+		erase_aside_list_spared(p->o.aside, &p->bulk.spared);
+	int rc = bulk_sweep_erase(db->state_kv, &p->bulk);
+
 	p->written_bytes = p->bulk.written_bytes;
 	if (rc != ERR_WOULD_WAIT)
 		return rc;
 	/* Entries that were in flight when the targets were chosen still refer to a file. */
-	bulk_end_file(db->bulk, (uint32_t)p->bulk.last_file);
+	bulk_end_file(db->bulk, p->bulk.last_file);
 	rc = await_truncations(p);
 	if (rc == OK)
 		rc = advance_targets(p);
@@ -228,7 +225,11 @@ static int await_copies(struct erase_pass *p)
 
 static int erase_items_aside(struct erase_pass *p)
 {
-	return erase_aside_step(p->o.aside);
+	int rc = erase_aside_step(p->o.aside);
+
+	if (rc == OK)
+		erase_aside_note_swept(p->o.aside, &p->bulk);
+	return rc;
 }
 
 /* ---- the pass ---- */
@@ -281,7 +282,7 @@ static void end_pass(struct erase_pass *p)
 	reset_progress(p, &p->o.state->state);
 	reset_progress(p, &p->o.state->index);
 	reset_progress(p, &p->log);
-	reset_progress(p, &p->bulk);
+	memset(&p->bulk, 0, sizeof(p->bulk));
 	p->has_copy_count = false;
 	for (unsigned i = 0; i < PARTS; i++)
 		p->is_done[i] = false;

@@ -16,7 +16,8 @@
  *                 then rewritten like those of state/.
  *   log/          All logs are truncated, the remaining entries move to new files, and all reused
  *                 files are deleted.
- *   bulk/         The live chunks of each file that contains a deleted chunk move into RocksDB.
+ *   bulk/         Each file that contains a deleted chunk is emptied and removed (bulk_sweep.h).
+ *                 Compressed files are spared unless their partition has something to erase.
  *   aside/        Items are marked, and deleted later (erase_aside.h).
  *   copy          The pass waits until the backup that reads the copy has ended.
  *

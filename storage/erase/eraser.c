@@ -270,6 +270,7 @@ static bool run_pass(struct eraser *e)
 	uint64_t began_ms = clock_boot_ms(), written_bytes = 0;
 	struct erase_step step;
 
+	sweeper_note_erasure(e->sweeper, true);
 	log_info("erasure pass started", LOG_I64("oldest_deletion", e->state.running));
 	do {
 		step = erase_pass_step(e->pass, eraser_has_open_request(e) ||
@@ -357,6 +358,7 @@ static void run_round(struct eraser *e)
 		erase_pass_limit_to_bulk(e->pass);
 	if ((e->state.is_collected != 0 || checks_bulk) && !run_pass(e))
 		return;
+	sweeper_note_erasure(e->sweeper, false);
 	update(e);
 	/* Saved first, so that a crash does not reopen a request that was reported as done. */
 	e->state.requests.served = e->state.requests.collected;
@@ -389,7 +391,7 @@ static void *eraser_run(void *data)
 /* ---- life ---- */
 
 struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber *scrubber,
-			  const char *dir)
+			  const char *dir, const _Atomic unsigned *protocol)
 {
 	struct eraser *e = mem_zalloc(1, sizeof(*e));
 	unsigned count = db->identity.partitions;
@@ -401,6 +403,7 @@ struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber
 	e->signals = mem_zalloc(count, sizeof(*e->signals));
 	e->is_unchecked = mem_zalloc(count, sizeof(*e->is_unchecked));
 	e->lost_account = mem_zalloc(count, sizeof(*e->lost_account));
+	e->must_recount = mem_zalloc(count, sizeof(*e->must_recount));
 	e->state.partition_count = count;
 	e->state.partitions = mem_zalloc(count, sizeof(*e->state.partitions));
 	pthread_mutex_init(&e->lock, NULL);
@@ -411,7 +414,10 @@ struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber
 	eraser_load(e);
 	e->keeper = aside_keeper_new(db, scrubber, dir);
 	e->aside = erase_aside_new(dir, db->identity.clustered, &e->state);
-	e->reclaimer = (struct reclaimer){ .db = db, .dir = dir, .cancel = &e->is_stopping };
+	e->reclaimer =
+		(struct reclaimer){ .db = db, .dir = dir, .copy = copy, .cancel = &e->is_stopping };
+	e->sweeper =
+		sweeper_new(&(struct sweeper_options){ db, dir, copy, &e->reclaimer, protocol });
 	e->pass = erase_pass_new(&(struct erase_pass_options){ db, copy, dir, &e->state,
 							       &e->is_stopping, e->aside });
 	return e;
@@ -419,7 +425,7 @@ struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber
 
 void eraser_configure(struct eraser *e, const struct erasure_settings *s)
 {
-	assert(s->bytes_per_second > 0);
+	sweeper_set_rate(e->sweeper, s->bytes_per_second);
 	pthread_mutex_lock(&e->lock);
 	e->new_settings = *s;
 	e->figures.deadline_seconds = s->deadline_seconds;
@@ -432,7 +438,7 @@ int eraser_start(struct eraser *e)
 	int rc = thread_start(&e->thread, eraser_run, e);
 
 	e->is_started = rc == OK;
-	return rc;
+	return rc < 0 ? rc : sweeper_start(e->sweeper);
 }
 
 void eraser_stop(struct eraser *e)
@@ -443,6 +449,7 @@ void eraser_stop(struct eraser *e)
 	atomic_store(&e->is_stopping, true);
 	pthread_cond_broadcast(&e->changed);
 	pthread_mutex_unlock(&e->lock);
+	sweeper_stop(e->sweeper);
 	pthread_join(e->thread, NULL);
 	e->is_started = false;
 }
@@ -457,6 +464,7 @@ void eraser_free(struct eraser **ret)
 	erase_pass_free(e->pass);
 	erase_aside_free(e->aside);
 	aside_keeper_free(e->keeper);
+	sweeper_free(e->sweeper);
 	reclaimer_free(&e->reclaimer);
 	pthread_cond_destroy(&e->changed);
 	pthread_mutex_destroy(&e->lock);
@@ -465,6 +473,7 @@ void eraser_free(struct eraser **ret)
 	buf_free(&e->saved);
 	free(e->state.partitions);
 	free(e->lost_account);
+	free(e->must_recount);
 	free(e->is_unchecked);
 	free(e->signals);
 	free(e);
@@ -521,6 +530,11 @@ bool eraser_awaits_replica(const struct eraser *e, partition_id p)
 log_seq eraser_log_limit(const struct eraser *e, partition_id p)
 {
 	return e == NULL ? (log_seq){ 0 } : erase_pass_log_limit(e->pass, p);
+}
+
+uint64_t eraser_log_releases(const struct eraser *e)
+{
+	return e == NULL ? 0 : sweeper_log_releases(e->sweeper);
 }
 
 /* The lock is held. */

@@ -27,7 +27,8 @@
  *        only the deletions up to that request. It would otherwise wait again for uploads and
  *        results that began since. The time of the request then stays pending, for later deletions.
  *
- * Thread: any, unless stated otherwise. The eraser has a thread of its own. */
+ * Thread: any, unless stated otherwise. The eraser has a thread of its own, and owns that of
+ * sweeper.h. */
 #ifndef STORAGE_ERASE_ERASER_H
 #define STORAGE_ERASE_ERASER_H
 
@@ -54,9 +55,10 @@ int64_t erasure_history_seconds(const struct erasure_settings *s);
 
 /* ---- life; thread: main ---- */
 
-/* The arguments stay valid until eraser_stop(). Never NULL. */
+/* The arguments stay valid until eraser_stop(), and the last two until db_close(). `protocol` is the version
+ * for which the cluster is finalized. Never NULL. */
 struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber *scrubber,
-			  const char *dir);
+			  const char *dir, const _Atomic unsigned *protocol);
 void eraser_configure(struct eraser *e, const struct erasure_settings *s);
 /* Starts the thread, after db_start(). OK or ERR_IO. */
 int eraser_start(struct eraser *e);
@@ -84,6 +86,8 @@ void eraser_note_in_sync(struct eraser *e, partition_id p);
 bool eraser_awaits_replica(const struct eraser *e, partition_id p);
 /* Returns the last log entry that must no longer be retained for absent replicas, or 0. */
 log_seq eraser_log_limit(const struct eraser *e, partition_id p);
+/* Implements sweeper_log_releases(). */
+uint64_t eraser_log_releases(const struct eraser *e);
 
 /* ---- for operators ---- */
 

@@ -55,6 +55,8 @@ static void take_suspects(struct eraser *e, partition_id id, int64_t now)
 	    rows.seq.v >= known->collected_seq)
 		rows.since = known->collected_at;
 	add_pending(e, rows.since);
+	if (rows.since != 0)
+		erase_aside_suspect(e->aside, id);
 }
 
 static void take_deletions(struct eraser *e, int64_t now)
@@ -63,6 +65,10 @@ static void take_deletions(struct eraser *e, int64_t now)
 	struct deletion_times t = deletions_take(e->db->deletions, e->lost_account);
 
 	add_pending(e, t.oldest_account);
+	for (unsigned i = 0; t.has_unknown_partitions && i < s->partition_count; i++) {
+		erase_aside_suspect(e->aside, (partition_id){ (uint16_t)i });
+		e->must_recount[i] = true;
+	}
 	if (e->settings.includes_messages && s->tracks_messages == 0) {
 		t.oldest_message = unknown_time(e, now);
 		t.newest_message = now;
@@ -109,10 +115,12 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 	if (is_replaced || known->in_sync_at == 0)
 		known->in_sync_at = e->db->identity.clustered && applied.seq.v > 0 ? now : 0;
 	erase_aside_count(e->aside, id, counts.deleted, e->lost_account[id.v]);
+	if (is_replaced || is_rolled_back)
+		erase_aside_suspect(e->aside, id);
 	known->generation = generation;
 	known->deleted_accounts = (int64_t)counts.deleted;
 	e->is_unchecked[id.v] = false;
-	e->lost_account[id.v] = false;
+	e->lost_account[id.v] = e->must_recount[id.v] = false;
 }
 
 /* Returns the time up to which deletions must be erased now. */
@@ -141,7 +149,7 @@ void eraser_update_pending(struct eraser *e, int64_t now)
 	for (unsigned i = 0; i < s->partition_count; i++) {
 		partition_id id = { (uint16_t)i };
 
-		if (e->is_unchecked[i] || e->lost_account[i] ||
+		if (e->is_unchecked[i] || e->lost_account[i] || e->must_recount[i] ||
 		    store_pgen(e->db->store, id).generation != s->partitions[i].generation)
 			count_deletions(e, id, now);
 		take_suspects(e, id, now);

@@ -8,7 +8,7 @@
 #include "storage/erase/aside_keeper.h"
 #include "storage/erase/erase_pass.h"
 #include "storage/erase/eraser.h"
-#include "storage/erase/reclaimer.h"
+#include "storage/erase/sweeper.h"
 
 #include <pthread.h>
 
@@ -31,6 +31,7 @@ struct eraser {
 	struct erase_pass *pass;
 	struct erase_aside *aside;
 	struct aside_keeper *keeper;
+	struct sweeper *sweeper;
 	struct partition_signals *signals;
 
 	/* Main's. */
@@ -56,7 +57,8 @@ struct eraser {
 	uint64_t round;
 	bool *is_unchecked; /* by partition: it was not compared with the file yet */
 	bool *lost_account; /* by partition: deletions.h has reported the deletion and its time */
-	struct buf saved;   /* the contents of the file */
+	bool *must_recount; /* by partition: its rows may lack an account that deletions.h has missed */
+	struct buf saved; /* the contents of the file */
 	uint64_t next_save_ms;
 	struct reclaimer reclaimer;
 };

@@ -1,4 +1,5 @@
-/* reclaimer.h: frees the disk space of bodies that have moved into packs.
+/* reclaimer.h: frees the disk space of bodies that have moved into packs, or from state/ into
+ * bulk/.
  *
  * RocksDB frees a deleted body only when compactions happen to reach it, which on a quiet node is
  * never. When packing pauses, the reclaimer therefore flushes state/, which also lets the log
@@ -10,8 +11,9 @@
  *   1  It compacts the bodies' SST files at erasure.rate, unless that would write more than 8 KiB
  *      for each deleted chunk.
  *   2  It rewrites the blob files if more than a quarter of their bytes is garbage.
- *   3  It deletes the files in bulk/ of which more than a third is garbage, after moving their live
- *      chunks into RocksDB.
+ *   3  It has bulk/ swept.
+ *
+ * On request, it takes the first two steps whatever the amount of garbage, but not during a backup.
  *
  * This was measured with 814 messages that average 99 KB with headers of 1.9 KB: 414 from the
  * SpamAssassin corpus, and 400 more with a random attachment. Without the log, each took 98 KB.
@@ -22,17 +24,21 @@
 #ifndef STORAGE_ERASE_RECLAIMER_H
 #define STORAGE_ERASE_RECLAIMER_H
 
-#include "storage/datadir/db.h"
+#include "storage/backup/data_copy.h"
 
-/* The owner sets the first three fields and zeroes the others, which only reclaimer.c uses. */
+/* The owner sets the first four fields and zeroes the others, which only reclaimer.c uses. */
 struct reclaimer {
 	struct db *db;
 	const char *dir;
+	struct data_copy *copy;
 	const _Atomic bool *cancel; /* ends a step early */
 
-	bool has_seen_packs; /* since the process started */
-	uint64_t first_ms;   /* when the oldest unserved packing was seen; 0: there is none */
-	uint64_t last_ms;    /* when the newest one was seen */
+	_Atomic bool is_requested;
+	uint64_t next_attempt_ms; /* at serving the request */
+	bool serves_request;      /* the current run does */
+	bool has_seen_packs;      /* since the process started */
+	uint64_t first_ms;        /* when the oldest unserved packing was seen; 0: there is none */
+	uint64_t last_ms;         /* when the newest one was seen */
 	bool is_running;
 	struct kv_erasure progress;
 	uint64_t written_bytes; /* by the current run */
@@ -42,5 +48,10 @@ struct reclaimer {
  * a second. */
 uint64_t reclaimer_step(struct reclaimer *r);
 void reclaimer_free(struct reclaimer *r);
+
+/* Requests a run for all bodies that are deleted so far. The request stays until one succeeds, and
+ * the next one must wait for that. Thread: any. */
+void reclaimer_request(struct reclaimer *r);
+bool reclaimer_is_requested(const struct reclaimer *r);
 
 #endif

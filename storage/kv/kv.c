@@ -227,12 +227,6 @@ int kv_erase(struct kv *kv, struct kv_erasure *e)
 	return kv->ops->erase(kv, e);
 }
 
-int kv_erase_bulk(struct kv *kv, struct kv_erasure *e)
-{
-	e->written_bytes = 0;
-	return kv->ops->erase_bulk(kv, e);
-}
-
 int kv_new_manifest(struct kv *kv)
 {
 	return kv->ops->new_manifest(kv);

@@ -107,7 +107,6 @@ struct kv_ops {
 	int (*replace)(struct kv *kv, struct kv **with);
 	uint32_t (*epoch)(struct kv *kv);
 	int (*erase)(struct kv *kv, struct kv_erasure *e);
-	int (*erase_bulk)(struct kv *kv, struct kv_erasure *e);
 	int (*new_manifest)(struct kv *kv);
 	bool (*is_damaged)(struct kv *kv);
 	size_t (*files)(struct kv *kv, struct kv_file **ret);
@@ -218,9 +217,6 @@ bool kv_figure(struct kv *kv, const char *name, uint64_t *ret);
  * rebuild or is being rebuilt. After a rebuild it starts again, even if it had ended. Blocks.
  * Thread: for log/ the log writer, otherwise any one. */
 int kv_erase(struct kv *kv, struct kv_erasure *e);
-/* Likewise for the files of bulk/ up to e->last_file, which the caller sets. ERR_WOULD_WAIT means
- * that the log still refers to one of them. Thread: as for kv_tidy(). */
-int kv_erase_bulk(struct kv *kv, struct kv_erasure *e);
 /* Replaces the RocksDB instance without losing a row, because its manifest quotes keys of files
  * that no longer exist. The old directory is gone when rocks_undeleted() is 0. Thread: as for
  * kv_tidy(); holding the flusher also excludes flusher_replace(). */

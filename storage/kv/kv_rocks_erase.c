@@ -415,7 +415,8 @@ static bool has_many_deletions(const struct rocks *r)
 }
 
 /* RocksDB counts a blob as garbage only when a compaction has met its deletion. */
-static int reclaim_blobs_if_worthwhile(const struct rocks *r, struct kv_erasure *e)
+static int reclaim_blobs_if_worthwhile(const struct rocks *r, struct kv_erasure *e,
+				       bool is_thorough)
 {
 	struct file_totals files;
 	uint64_t garbage = family_property(r, KV_BODY, "rocksdb.live-blob-file-garbage-size");
@@ -424,18 +425,19 @@ static int reclaim_blobs_if_worthwhile(const struct rocks *r, struct kv_erasure 
 
 	if (rc < 0)
 		return rc;
-	e->stage = garbage > bytes / GARBAGE_PART ? STAGE_BLOBS : STAGE_DONE;
+	e->stage = garbage > (is_thorough ? 0 : bytes / GARBAGE_PART) ? STAGE_BLOBS : STAGE_DONE;
 	e->last_file = files.highest;
 	return OK;
 }
 
-static int reclaim_step(struct kv_rocksdb *k, struct rocks *r, struct kv_erasure *e)
+static int reclaim_step(struct kv_rocksdb *k, struct rocks *r, struct kv_erasure *e,
+			bool is_thorough)
 {
 	if (e->stage == STAGE_START) {
 		e->family = KV_BODY;
 		e->sequence = rocksdb_get_latest_sequence_number(r->db);
-		if (!has_many_deletions(r))
-			return reclaim_blobs_if_worthwhile(r, e);
+		if (!is_thorough && !has_many_deletions(r))
+			return reclaim_blobs_if_worthwhile(r, e, false);
 		e->stage = STAGE_SNAPSHOTS;
 	}
 	if (e->stage == STAGE_SNAPSHOTS)
@@ -445,10 +447,10 @@ static int reclaim_step(struct kv_rocksdb *k, struct rocks *r, struct kv_erasure
 	assert(e->stage == STAGE_TABLES);
 	int rc = compact_next_range(k, r, e, step_bytes(), 0);
 
-	return rc < 0 || e->next.bytes > 0 ? rc : reclaim_blobs_if_worthwhile(r, e);
+	return rc < 0 || e->next.bytes > 0 ? rc : reclaim_blobs_if_worthwhile(r, e, is_thorough);
 }
 
-int kv_rocksdb_reclaim(struct kv *kv, struct kv_erasure *e)
+int kv_rocksdb_reclaim(struct kv *kv, struct kv_erasure *e, bool is_thorough)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
 	struct rocks *r = kv_rocks_enter(k);
@@ -456,7 +458,8 @@ int kv_rocksdb_reclaim(struct kv *kv, struct kv_erasure *e)
 
 	e->written_bytes = 0;
 	if (rc == OK)
-		rc = atomic_load(&r->broken) == OK ? reclaim_step(k, r, e) : ERR_NO_SPACE;
+		rc = atomic_load(&r->broken) == OK ? reclaim_step(k, r, e, is_thorough)
+						   : ERR_NO_SPACE;
 	kv_rocks_leave(r);
 	return rc < 0 ? rc : e->stage < STAGE_DONE;
 }

@@ -30,7 +30,8 @@ void kv_rocksdb_drop_cache(struct kv *kv);
 int kv_rocksdb_read_log(const char *dir, kv_row_fn fn, void *data, struct buf *why);
 
 /* Takes one step toward freeing the space of the bodies whose deletions are flushed. Works like
- * kv_erase(), but rewrites only the bodies' files, and only the kinds with enough garbage. */
-int kv_rocksdb_reclaim(struct kv *kv, struct kv_erasure *e);
+ * kv_erase(), but rewrites only the bodies' files, and only the kinds with enough garbage. If it is
+ * thorough, any garbage is enough. */
+int kv_rocksdb_reclaim(struct kv *kv, struct kv_erasure *e, bool is_thorough);
 
 #endif

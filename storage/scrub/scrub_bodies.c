@@ -42,8 +42,8 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 	memcpy(c->key, key.at, key.bytes);
 	c->key[key.bytes] = 0;
 	c->key_bytes = key.bytes + 1;
-	c->bytes += place->bytes;
-	step->bytes += place->bytes;
+	c->bytes += bulk_place_extent(place);
+	step->bytes += bulk_place_extent(place);
 	return ++step->count == STEP_CHUNKS;
 }
 

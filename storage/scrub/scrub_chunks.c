@@ -8,8 +8,6 @@
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/body_inventory.h"
 
-#include <stdio.h>
-
 enum { BATCH_CHUNKS = 64 };
 
 enum chunk_state {
@@ -32,10 +30,11 @@ struct chunk_repair {
 struct damage scrub_chunk_damage(struct span key, const struct bulk_place *place)
 {
 	struct damage d = { .area = SCRUB_BULK, .key_bytes = MIN(key.bytes, SCRUB_KEY_BYTES) };
+	char path[PATH_MAX];
 
 	memcpy(d.key, key.at, d.key_bytes);
 	if (place != NULL && !bulk_place_is_lost(place))
-		(void)snprintf(d.file, sizeof(d.file), "%08u.bulk", place->file);
+		(void)g_strlcpy(d.file, bulk_path(path, "", place->file) + 1, sizeof(d.file));
 	return d;
 }
 

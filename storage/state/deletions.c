@@ -103,13 +103,24 @@ void deletions_add_copy_at(struct deletions *d, partition_id p, log_seq seq)
 	pthread_mutex_unlock(&d->lock);
 }
 
-void deletions_add_copy(struct deletions *d)
+static void add_lagging_deletion(struct deletions *d, bool has_rows)
 {
 	struct deletion_times t = { .oldest_account = clock_real_seconds() - DELETION_LAG_SECONDS };
 
 	pthread_mutex_lock(&d->lock);
 	merge_times(&d->times, &t);
+	d->times.has_unknown_partitions |= has_rows;
 	pthread_mutex_unlock(&d->lock);
+}
+
+void deletions_add_copy(struct deletions *d)
+{
+	add_lagging_deletion(d, true);
+}
+
+void deletions_add_index_copy(struct deletions *d)
+{
+	add_lagging_deletion(d, false);
 }
 
 void deletions_note_poll(struct deletions *d)

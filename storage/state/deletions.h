@@ -30,6 +30,7 @@ struct deletion_times {
 	int64_t oldest_account; /* or push subscription */
 	int64_t oldest_message, newest_message;
 	int64_t oldest_guest; /* the removal of a deleted guest's rows; see deletions_add() */
+	bool has_unknown_partitions; /* deletions_add_copy() */
 	struct packing_news packing;
 };
 
@@ -62,6 +63,8 @@ void deletions_add(struct deletions *d, partition_id p, log_seq after,
 void deletions_add_copy_at(struct deletions *d, partition_id p, log_seq seq);
 /* Records that rows of any partition and age were deleted. */
 void deletions_add_copy(struct deletions *d);
+/* Does the same for words of the search index. */
+void deletions_add_index_copy(struct deletions *d);
 
 /* Records that an operator has asked for the progress of an erasure. */
 void deletions_note_poll(struct deletions *d);

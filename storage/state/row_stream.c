@@ -2,8 +2,11 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/bodies/bulk_mover.h"
 #include "storage/bodies/kv_bulk.h"
 #include "storage/state/generation.h"
+
+#include <assert.h>
 
 static const struct row_format state_format = { KEY_GENERATION_BYTES,
 						SNAPSHOT_ROW_MAX_BYTES - KEY_MAX_BYTES };
@@ -82,6 +85,10 @@ static int take_row(void *data, struct span rest, struct span value)
 	if (table_family(parts.table) == KV_BODY && value.bytes == 0 && kv_has_bulk(k->state)) {
 		kv_bulk_put_lost(k->batch, key);
 		buf_put_span(&k->lost, key);
+	} else if (table_family(parts.table) == KV_BODY && k->mover != NULL &&
+		   value.bytes >= BULK_CHUNK_MIN_BYTES && value.bytes <= LOG_ENTRY_MAX_BYTES) {
+		g_queue_push_tail(&k->chunks, g_bytes_new(key.at, key.bytes));
+		g_queue_push_tail(&k->chunks, g_bytes_new(value.at, value.bytes));
 	} else {
 		kv_batch_put(k->batch, table_family(parts.table), key, value);
 	}
@@ -95,13 +102,39 @@ int row_sink_put(struct row_sink *k, struct span bytes)
 		k->batch = kv_batch_new(k->state);
 		k->epoch = kv_epoch(k->state);
 	}
+	if (k->mover == NULL && kv_has_bulk(k->state) && bulk_compresses(kv_bulk_files(k->state)))
+		k->mover = bulk_mover_new(k->state);
 	return row_pieces_decode(state_format, &k->rest, bytes, take_row, k);
+}
+
+static struct span queued_span(struct row_sink *k, guint i)
+{
+	gsize bytes = 0;
+	const void *at = g_bytes_get_data(g_queue_peek_nth(&k->chunks, i), &bytes);
+
+	return span_of(at, bytes);
+}
+
+static int write_chunks(struct row_sink *k)
+{
+	while (!g_queue_is_empty(&k->chunks)) {
+		int rc = bulk_mover_add(k->mover, queued_span(k, 0), queued_span(k, 1),
+					&(struct chunk_origin){ .kind = ORIGIN_NOWHERE });
+
+		if (rc < 0)
+			return rc;
+		g_bytes_unref(g_queue_pop_head(&k->chunks));
+		g_bytes_unref(g_queue_pop_head(&k->chunks));
+	}
+	return OK;
 }
 
 int row_sink_write(struct row_sink *k)
 {
-	int rc = k->batch == NULL ? OK : kv_write(k->state, k->batch, false);
+	int rc = write_chunks(k);
 
+	if (rc == OK && k->batch != NULL)
+		rc = kv_write(k->state, k->batch, false);
 	if (rc == OK && k->batch != NULL)
 		kv_batch_clear(k->batch);
 	return rc;
@@ -136,13 +169,23 @@ int row_sink_persist(const struct row_sink *k)
 	return kv_flush_since(k->state, k->epoch);
 }
 
-bool row_sink_is_whole(const struct row_sink *k)
+int row_sink_finish(struct row_sink *k)
 {
-	return k->rest.bytes == 0;
+	if (k->rest.bytes > 0)
+		return ERR_CORRUPT;
+	assert(g_queue_is_empty(&k->chunks));
+	return k->mover == NULL ? OK : bulk_mover_commit(k->mover);
+}
+
+void row_sink_discard(struct row_sink *k)
+{
+	bulk_mover_free(&k->mover);
+	g_queue_clear_full(&k->chunks, (GDestroyNotify)g_bytes_unref);
 }
 
 void row_sink_free(struct row_sink *k)
 {
+	row_sink_discard(k);
 	kv_batch_free(&k->batch);
 	buf_free(&k->rest);
 	buf_free(&k->lost);

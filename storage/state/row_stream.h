@@ -10,8 +10,8 @@
  *
  * Rows are written as batches, not ingested as files: what is under a generation that no pointer
  * names is seen by nobody, so nothing else has to be atomic; memory is that of the store's write
- * buffers; values of bodies go where the store keeps them; a crash leaves rows that the next start
- * deletes, and no files; and a full disk is met here as everywhere.
+ * buffers; a crash leaves rows that the next start deletes; and a full disk is met here as
+ * everywhere. Large chunks go into compressed files of bulk/, if those are allowed.
  *
  * Thread: any that may block; one at a time. */
 #ifndef STORAGE_STATE_ROW_STREAM_H
@@ -22,6 +22,7 @@
 #include "storage/log/log.h"
 #include "storage/state/body_inventory.h"
 
+#include <glib.h>
 #include <stdbool.h>
 
 /* ---- from rows to bytes ---- */
@@ -51,22 +52,27 @@ struct row_sink {
 	struct buf rest; /* the beginning of a row */
 	struct key key;  /* of the newest row; without partition and generation */
 	uint64_t rows;
-	struct buf lost; /* the keys of the lost chunks, which all have the same length */
-	uint32_t epoch;  /* kv_epoch() when it began */
+	struct buf lost;          /* the keys of the lost chunks, which all have the same length */
+	uint32_t epoch;           /* kv_epoch() when it began */
+	struct bulk_mover *mover; /* NULL: all chunks become rows */
+	GQueue chunks; /* GBytes: the key and the value of each chunk that awaits the mover */
 };
 
 /* The next bytes of the stream become rows of the sink's batch. ERR_CORRUPT: they are none. */
 int row_sink_put(struct row_sink *k, struct span bytes);
 /* Write what was put. ERR_NO_SPACE: the same call may succeed later. */
 int row_sink_write(struct row_sink *k);
+/* Call it after the last row_sink_write(), and before the rows are read. ERR_CORRUPT: the stream
+ * ends within a row. ERR_NO_SPACE: the same call may succeed later. */
+int row_sink_finish(struct row_sink *k);
 /* Replaces lost chunks with the copies that the generation `from` has. Call it after the rows have
  * been compared with the stream. ERR_NO_SPACE: the same call may succeed later. */
 int row_sink_rescue(struct row_sink *k, struct pgen from);
 /* Bring all of it to the disk. ERR_MISSING: state/ was opened again meanwhile, and some may be
  * gone: begin anew. ERR_NO_SPACE: later. */
 int row_sink_persist(const struct row_sink *k);
-/* The stream may end here: no row is cut. */
-bool row_sink_is_whole(const struct row_sink *k);
+/* Deletes a file that is not finished, so that row_sink_free() need not block. */
+void row_sink_discard(struct row_sink *k);
 void row_sink_free(struct row_sink *k); /* leaves {0} */
 
 /* How far a stream is whose newest row has this key (from its table on), in percent, about: most of

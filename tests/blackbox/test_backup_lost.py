@@ -10,7 +10,7 @@ import pytest
 from lib import bitflips
 from lib.backups import SOON, Place, named, next_second, share_of
 from lib.bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_mail
-from lib.lost_bodies import scrub_now
+from lib.lost_bodies import SMALL_FILES, scrub_now
 from tidemark.backup.words import time_text
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("damages the file of a body")]
@@ -21,7 +21,7 @@ ITEMS = "(UID FLAGS EMAILID MODSEQ)"
 @pytest.fixture
 def site():
     """Has a small and two large messages, and a copy of the first large one in Work."""
-    place = Place(extra="partitions: 2\n", env={"TIDEMARK_BULK_FILE_BYTES": "1000000"})
+    place = Place(extra="partitions: 2\n", env=SMALL_FILES)
     rng = random.Random(1)
     place.mails = [random_mail(rng, size) for size in (SMALL, LARGE, 2 * LARGE)]
     with place.client() as c:

@@ -66,7 +66,6 @@ def test_the_deadline_holds_on_an_idle_node(node, tmp_path):
     wait_until(lambda: node.admin.metrics()["tidemark_erasure_pending_seconds"] >= 14 * DAY)
     found = find(node.data, markers)
     assert found.keys() == markers.keys()
-    # The sweep of bulk/ may already have moved the large body into a blob file.
     assert places(found) >= {"log/log", "state/sst", "words/sst"}
     assert "state/blob" in places(found) or os.environ.get("TIDEMARK_COLD")
     assert node.admin.metrics()["tidemark_erasure_running"] == 0

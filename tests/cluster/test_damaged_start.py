@@ -45,7 +45,8 @@ def test_a_node_refills_its_store_and_keeps_the_old_one_until_then(make_cluster,
     cluster.kill(2)
     damage(data)
     before = {name: digest for name, digest in contents(data).items()
-              if name.endswith((".sst", ".blob", ".bulk")) and not name.startswith("words")}
+              if name.endswith((".sst", ".blob", ".bulk", ".zst"))
+              and not name.startswith("words")}
     for n in 1, 3:
         cluster.pause(n)
     cluster.start(2)

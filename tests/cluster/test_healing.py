@@ -17,6 +17,7 @@ def heals(cluster, node):
 @pytest.mark.ci
 def test_healing_reaches_all_replicas_and_survives_the_leader(make_cluster, tmp_path, monkeypatch):
     monkeypatch.setenv("TIDEMARK_BULK_FILE_BYTES", "8000000")  # the sweep leaves the file alone
+    monkeypatch.setenv("TIDEMARK_COMPRESS_SECONDS", "86400")
     cluster, vault = make_cluster(partitions=2), tmp_path / "vault"
     account, mails = stored(cluster, random.Random(1), [20 * LARGE])
     ops(cluster, 1, "backup", "--to", vault)

@@ -10,6 +10,7 @@ import pytest
 
 import book as books
 from checks import consistent
+from lib.compressed import SOON
 from lib.server import ROOT, with_hooks
 
 VISIT_LIMIT = 180.0
@@ -23,7 +24,7 @@ SLOW = ("conn.before-send", "conn.sent", "front.op-done", "log.before-write", "p
         "partition.applied", "flush.before-write", "bulk.removed", "janitor.evaluated")
 # ops/test kills once in the log, the flush, the recovery and bulk/. CI runs the other points.
 FIRST = ("log.segment", "flush.written", "recovery.replayed", "bulk.synced")
-AT_NEXT_RUN = ("bulk.removed",)  # the files of the one before are short, and go
+AT_NEXT_RUN = ("bulk.removed",)  # the landing files of the one before are compressed
 AT_END = ("flush.persisted", "log.truncated")
 
 
@@ -34,11 +35,12 @@ def crash_points():
     # join anything: tests/etcd/test_setup.py. Of moves between accounts: test_carry.py; of copies:
     # tests/blackbox/test_backup.py; of rebuilds: tests/blackbox/test_scrub.py; of renames:
     # test_rename.py; of packing: test_packing_points.py; of a damaged store:
-    # tests/blackbox/test_damaged_start.py; of a switch: tests/blackbox/test_standby.py.
+    # tests/blackbox/test_damaged_start.py; of a switch: tests/blackbox/test_standby.py; of
+    # compression: test_compression_points.py.
     return [n for n in re.findall(r'"([a-z.-]+)"', text)
             if n.split(".")[0] not in ("test", "snapshot", "install", "setup", "carry", "copy",
                                        "rebuild", "name", "member", "pack", "recall", "round",
-                                       "open", "standby")]
+                                       "open", "standby", "compress")]
 
 
 def died_at_its_point(server):
@@ -79,7 +81,7 @@ def test_killed_at(make_server, point):
     server = make_server(args=("--collect-after", "1"))
     hook = {"TIDEMARK_CRASH_AT": "%s:%d" % (point, nth)}
     if point in AT_NEXT_RUN:  # ... when the log does not need them any more
-        hook["TIDEMARK_UNFLUSHED_SECONDS"] = "2"
+        hook.update(SOON)
     if point in AT_START:
         kill_under_load(server, book, seed)
         server.env.update(hook)

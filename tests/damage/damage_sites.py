@@ -16,9 +16,10 @@ from unittest import mock
 
 import sample_mail
 from damages import delete, files_below, replace
-from lib import erasure
+from lib import compressed, erasure
 from lib.clusters import Cluster, end_processes, pids
 from lib.cold_stores import cold_section, file_store
+from lib.lost_bodies import SMALL_FILES
 from lib.server import ROOT, START_LIMIT, Server, binary
 from lib.waiting import wait_until
 from sample_mail import LARGE, PASSWORD, SMALL, TINY
@@ -29,8 +30,6 @@ from tidemark.offsite.copying import report_time
 
 TOOL_LIMIT = 90.0  # seconds
 ERASED = "leaver"   # the account that each run erases
-# With the usual size, the sweep would move the short files of these tests into state/.
-ENVIRONMENT = {"TIDEMARK_BULK_FILE_BYTES": str(1 << 20)}
 
 
 def run_tool(name, *args, limit=TOOL_LIMIT, env=None):
@@ -129,11 +128,23 @@ class Site:
         self.kill()
         replace(self.folder, os.path.join(self.saved, moment))
         self.messages, self.is_renumbered = list(self.mail[moment]), False
+        self.env.update(SMALL_FILES)
 
     def remove(self):
         shutil.rmtree(self.saved)
 
     # ---- files that a node has only at times
+
+    def empty_landing_files(self, env):
+        with mock.patch.dict(self.env, env):
+            self.start()
+        for admin in self.admins():
+            compressed.await_compression(admin)
+        self.stop()
+
+    def compress(self):
+        self.empty_landing_files(compressed.SOON)
+        self.record_files()
 
     def mark_rebuilt(self):
         open(os.path.join(self.data, "state", "REBUILT"), "w").close()
@@ -155,11 +166,15 @@ class Site:
 
 class OneNode(Site):
     def create(self):
-        self.server = Server(extra="partitions: 2\n", env=ENVIRONMENT)
+        self.server = Server(extra="partitions: 2\n", env=SMALL_FILES)
         self.server.extra += "installation-record: %s\n" % self.server.path("installation")
         self.folder, self.data = self.server.folder, self.server.data
         self.admin, self.port = self.server.admin, self.server.ports["imap"]
+        self.env = self.server.env
         self.start()
+
+    def admins(self):
+        return [self.admin]
 
     def add_accounts(self):
         return add_account_to_each_partition(self.admin, 2)
@@ -197,6 +212,11 @@ class OneNode(Site):
         finally:
             server.remove()
 
+    def await_conversion(self):
+        """Moves the large chunks into state/. The next start begins to move them out."""
+        self.empty_landing_files(compressed.AS_RELEASED)
+        self.env["TIDEMARK_COMPRESS_SECONDS"] = "1"
+
     def mark_restored(self):
         subprocess.run([*self.server.command(), "--restored"], check=True, capture_output=True)
         self.is_renumbered = True
@@ -222,12 +242,16 @@ class ThreeNodes(Site):
     VICTIM, PARTITIONS = 1, 3
 
     def create(self):
-        with mock.patch.dict(os.environ, ENVIRONMENT):
+        with mock.patch.dict(os.environ, SMALL_FILES):
             self.cluster = Cluster(partitions=self.PARTITIONS)
         self.folder, self.data = self.cluster.dir, self.cluster.data(self.VICTIM)
         self.admin, self.port = self.cluster.admin(self.VICTIM), self.cluster.port(self.VICTIM)
         self.place = Place(self.folder, made_of(self.folder))
         self.processes, self.children = self.cluster.said, {}
+        self.env = self.cluster.env
+
+    def admins(self):
+        return [self.cluster.admin(n) for n in self.cluster.ids()]
 
     def add_accounts(self):
         return add_account_to_each_partition(self.admin, self.PARTITIONS)

@@ -6,6 +6,7 @@ import os
 import shutil
 import struct
 
+from lib import compressed
 from lib.bitflips import flip
 
 HEAD_BYTES = 4096  # `reserve` is large and holds no data, so only this much of it is read.
@@ -24,8 +25,10 @@ def files_below(path):
 
 
 def contents(path):
-    """Returns the bytes of a file, or of all files of a directory."""
-    return b"".join(map(content, files_below(path)))
+    """Returns the bytes of a file, or of all files of a directory. Those of a compressed file are
+    its intact chunks."""
+    return b"".join(compressed.plain(content(file)) if file.endswith(".zst") else content(file)
+                    for file in files_below(path))
 
 
 def fingerprint(folder):
@@ -102,11 +105,11 @@ def older_copy(path, older, messages):
 
 def flipped_in_bodies(path, older, messages):
     """Flips a bit in one message of each account, so that each partition has damage."""
-    data = content(path)
-    pieces = {m.account: found for m in messages if (found := m.pieces_in(data))}
+    data, text = content(path), contents(path)
+    pieces = {m.account: found for m in messages if (found := m.pieces_in(text))}
     assert pieces, "%s holds no message" % path
     for found in pieces.values():
-        flip(path, data.index(found[len(found) // 2]))
+        flip(path, compressed.offset_of(data, found[len(found) // 2]))
 
 
 def flipped_in_header(path, older, messages):

@@ -88,6 +88,9 @@ ROWS = [
                    "footer": damages.flipped_in_footer}),
     Row("state_blob", ("state/*.blob",), Cost.BODIES, largest, {**IMMUTABLE, **BODY_FILE},
         may_refuse=True, is_latent=True),
+    Row("state_blob_converting", ("state/*.blob",), Cost.BODIES, largest,
+        {**IMMUTABLE, **BODY_FILE}, may_refuse=True, is_latent=True, prepare="await_conversion",
+        three_nodes="The cluster of the tests is finalized from its start."),
     Row("empty_files", ("state/LOCK", "state/LOG*", "state/*.log", "state/REBUILT", "words/LOCK",
                         "words/LOG*", "words/*.log"), overrides=EMPTY, prepare="mark_rebuilt"),
 
@@ -95,6 +98,8 @@ ROWS = [
     Row("bulk_oldest", ("bulk/*.bulk",), Cost.BODIES, min, {**GROWING, **BODY_FILE},
         is_latent=True),
     Row("bulk_newest", ("bulk/*.bulk",), Cost.BODIES, max, {**GROWING, **BODY_FILE}),
+    Row("bulk_compressed", ("bulk/*.zst",), Cost.BODIES, largest, {**IMMUTABLE, **BODY_FILE},
+        is_latent=True, prepare="compress"),
     Row("bulk_killed", ("bulk/*.bulk",), Cost.LOG, max, {**GROWING, **BODY_FILE}, is_killed=True),
 
     Row("log", ("log",), Cost.LOG, overrides=DIRECTORY),

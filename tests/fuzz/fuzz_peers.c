@@ -209,7 +209,9 @@ static int store_snapshot_rows(struct span in, size_t step, uint64_t *ret_checks
 	for (size_t at = 0; rc == OK && at < in.bytes; at += step)
 		rc = row_sink_put(&sink, span_of(in.at + at, MIN(step, in.bytes - at)));
 	if (rc == OK)
-		rc = row_sink_is_whole(&sink) ? row_sink_write(&sink) : ERR_CORRUPT;
+		rc = row_sink_write(&sink);
+	if (rc == OK)
+		rc = row_sink_finish(&sink);
 	for (size_t bytes; rc == OK && !row_place_is_end(&place);) {
 		rc = row_stream_next_whole(&(struct row_stream){ kv, NULL, sink.to },
 					   (struct chunk_substitute){ 0 }, &place, piece, &bytes);

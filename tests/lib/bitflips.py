@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 
+from lib import compressed
 from lib.imapc import Lit
 from lib.logfiles import used
 from lib.mails import simple_mail
@@ -12,7 +13,7 @@ from lib.server import ROOT, binary
 from lib.waiting import wait_until
 
 SMALL, LARGE = 6000, 200_000  # a body in a blob file of state/; chunks in bulk/
-KINDS = ("log/*.log", "bulk/*.bulk", "words/*.sst", "state/*.sst", "state/*.blob")
+KINDS = ("log/*.log", "bulk/*", "words/*.sst", "state/*.sst", "state/*.blob")
 
 
 def random_mail(rng, size):
@@ -55,7 +56,7 @@ def flip_in_mail(data, kind, mail):
         with open(path, "rb") as f:
             stored = f.read()
         for start in range(len(mail) // 2, len(mail) // 2 + 400, 20):
-            if (at := stored.find(mail[start:start + 24])) >= 0:
+            if (at := compressed.offset_of(stored, mail[start:start + 24])) >= 0:
                 flip(path, at)
                 return path
     raise AssertionError("the mail is in no file %s" % kind)

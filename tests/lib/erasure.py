@@ -11,7 +11,7 @@ import struct
 import subprocess
 import tempfile
 
-from lib import imapc
+from lib import compressed, imapc
 from lib.cold_stores import await_packing
 from lib.imapc import Lit
 from lib.server import ROOT, binary
@@ -29,15 +29,17 @@ def find(folder, markers):
 
     LZ4 stores the first occurrence of a random text literally, except for the few letters that
     happen to repeat earlier ones. A marker therefore counts as found if any quarter of it is. The
-    tests check that this search finds each marker before it is erased."""
+    records of compressed files are decompressed. The tests check that this search finds each marker
+    before it is erased."""
     found = {}
     for where, _, names in os.walk(folder):
         for path in (os.path.join(where, name) for name in names if name != "reserve"):
             try:
                 with open(path, "rb") as f:
-                    data = f.read().lower()
+                    data = f.read()
             except FileNotFoundError:
                 continue
+            data = (data + compressed.plain(data)).lower()
             for kind, text in markers.items():
                 if any(text[i:i + PIECE].encode() in data for i in range(0, len(text), PIECE)):
                     found.setdefault(kind, []).append(os.path.relpath(path, folder))

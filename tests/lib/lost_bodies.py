@@ -2,11 +2,12 @@
 from collections.abc import Collection
 from typing import Any
 
+from lib.compressed import NEVER
 from lib.erasure import run_erase
 from lib.waiting import wait_until
 
-# The sweep moves a file into state/ if it has less than an eighth of this size.
-SMALL_FILES = {"TIDEMARK_BULK_FILE_BYTES": str(1 << 20)}
+# The landing files stay as they are, unless they have much garbage.
+SMALL_FILES = {"TIDEMARK_BULK_FILE_BYTES": str(1 << 20), **NEVER}
 LIMIT_SECONDS = 120
 
 

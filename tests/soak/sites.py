@@ -13,7 +13,7 @@ import ssl
 import subprocess
 import tempfile
 
-from lib import nets
+from lib import compressed, nets
 from lib.cold_stores import S3Mock
 from lib.clusters import Cluster
 from lib.ports import free_ports
@@ -75,7 +75,7 @@ class Site(contextlib.ExitStack):
         self.callback(self.remove)
 
     def start(self, loopback, mistake):
-        env = {"TIDEMARK_MISTAKE": mistake} if mistake else {}
+        env = {**compressed.OFTEN, **({"TIDEMARK_MISTAKE": mistake} if mistake else {})}
         if not loopback:
             self.net, why = nets.make(self.layout["nodes"])
             if not self.net:
@@ -145,6 +145,7 @@ class Site(contextlib.ExitStack):
         self.standby = Standby(PARTITIONS, folder=self.new_folder("standby"))
         self.callback(self.standby.remove)
         self.standby.env.pop("TIDEMARK_STANDBY_MILLISECONDS")
+        self.standby.env.update(compressed.OFTEN)
         self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold(),
                                     "installation-record": self.standby.path("installation")})
         self.standby.write_config()

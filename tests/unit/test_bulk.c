@@ -4,6 +4,7 @@
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/bodies/bulk.h"
+#include "storage/bodies/bulk_sweep.h"
 #include "storage/bodies/kv_bulk.h"
 
 #include <dirent.h>
@@ -18,7 +19,7 @@ struct node {
 	struct kv_batch *batch;
 };
 
-static void bulk_path(const struct node *n, const char *name, char ret[static 160])
+static void path_in_bulk(const struct node *n, const char *name, char ret[static 160])
 {
 	snprintf(ret, 160, "%s/bulk%s", n->dir.path, name);
 }
@@ -44,12 +45,19 @@ static void node_end(struct node *n)
 	dir_remove(&n->dir);
 }
 
+static void sweep(struct node *n)
+{
+	uint64_t bytes;
+
+	(void)bulk_sweep_step(n->kv, &bytes);
+}
+
 static size_t files_of(const struct node *n)
 {
 	char path[160];
 	size_t count = 0;
 
-	bulk_path(n, "", path);
+	path_in_bulk(n, "", path);
 	DIR *d = opendir(path);
 	for (struct dirent *e; (e = readdir(d)) != NULL;)
 		count += e->d_name[0] != '.';
@@ -160,7 +168,7 @@ START_TEST(bodies_are_what_they_are)
 		switch (random_below(&r, 12)) {
 		case 0:
 			for (unsigned k = 0; k < PASS_STEPS; k++)
-				kv_tidy(n.kv, false);
+				sweep(&n);
 			break;
 		case 1:
 			if (snapshot != NULL) {
@@ -217,7 +225,7 @@ START_TEST(a_copy_stays_what_it_was)
 	for (uint32_t i = 0; i < BODIES; i++)
 		drop(&n, i);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
 	check(&n, NULL, none);
 	node_open(&copy);
@@ -246,11 +254,11 @@ START_TEST(room_comes_back)
 			there[i] = false;
 		}
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 1); /* it is still read */
 	kv_release(n.kv, &snapshot);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
 	check(&n, NULL, there);
 	node_end(&n);
@@ -269,12 +277,12 @@ START_TEST(what_the_log_needs_stays)
 	bulk_log_needs_also(n.bulk, p.file);
 	ck_assert_int_eq(bulk_write(n.bulk), OK);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_int_eq(bulk_read(n.bulk, &p, got), OK);
 	ck_assert_mem_eq(at, got, p.bytes);
 	bulk_log_needs(n.bulk, NULL, 0);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
 	ck_assert_int_eq(bulk_read(n.bulk, &p, got), ERR_CORRUPT);
 	free(at);
@@ -300,11 +308,11 @@ START_TEST(a_file_goes_soon_after_the_log_let_go)
 	node_open(&n);
 	bulk_log_needs_also(n.bulk, 1);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 1);
 	bulk_log_needs(n.bulk, NULL, 0);
 	for (unsigned k = 0; k < SOON_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
 	check(&n, NULL, there);
 	node_end(&n);
@@ -320,7 +328,7 @@ START_TEST(damage_is_told)
 	node_open(&n);
 	put(&n, 1, true);
 	put(&n, 2, true);
-	bulk_path(&n, "/00000001.bulk", path);
+	path_in_bulk(&n, "/00000001.bulk", path);
 	FILE *f = fopen(path, "r+b");
 	ck_assert_int_eq(fseek(f, 1000, SEEK_SET), 0);
 	ck_assert_int_ne(fputc('?' + 1, f), EOF);
@@ -364,7 +372,7 @@ static bool first_file_has(const struct node *n, uint32_t i)
 	gsize size;
 	bool has = false;
 
-	bulk_path(n, "/00000001.bulk", path);
+	path_in_bulk(n, "/00000001.bulk", path);
 	if (g_file_get_contents(path, &bytes, &size, NULL)) {
 		has = memmem(bytes, size, body_of(i, at).at, 512) != NULL;
 		g_free(bytes);
@@ -375,12 +383,12 @@ static bool first_file_has(const struct node *n, uint32_t i)
 
 static int erase_files(struct node *n)
 {
-	struct kv_erasure e = { .last_file = bulk_highest(n->bulk) };
+	struct bulk_erasure e = { .last_file = bulk_highest(n->bulk) };
 	int rc = 1;
 
-	bulk_end_file(n->bulk, (uint32_t)e.last_file);
+	bulk_end_file(n->bulk, e.last_file);
 	for (unsigned step = 0; rc == 1 && step < PASS_STEPS; step++)
-		rc = kv_erase_bulk(n->kv, &e);
+		rc = bulk_sweep_erase(n->kv, &e);
 	return rc;
 }
 
@@ -415,7 +423,7 @@ START_TEST(numbers_are_not_reused)
 
 	node_open(&n);
 	put(&n, 1, true);
-	bulk_path(&n, "/00000001.bulk", path);
+	path_in_bulk(&n, "/00000001.bulk", path);
 	if (_i == SWEPT) {
 		drop(&n, 1);
 		ck_assert_int_eq(erase_files(&n), 0);
@@ -438,7 +446,7 @@ START_TEST(new_chunks_do_not_go_into_a_removed_file)
 
 	node_open(&n);
 	put(&n, 1, true);
-	bulk_path(&n, "/00000001.bulk", path);
+	path_in_bulk(&n, "/00000001.bulk", path);
 	ck_assert_int_eq(unlink(path), 0);
 	put(&n, 2, true);
 	ck_assert_int_eq(read_body(&n, 2), OK);
@@ -456,7 +464,7 @@ START_TEST(an_erasure_keeps_only_the_damaged_bytes)
 	node_open(&n);
 	for (uint32_t i = 1; i < 6; i += i == 2 ? 2 : 1)
 		put(&n, i, true);
-	bulk_path(&n, "/00000001.bulk", path);
+	path_in_bulk(&n, "/00000001.bulk", path);
 	ck_assert(g_file_get_contents(path, &whole, &size, NULL));
 	ck_assert_int_eq(truncate(path, (off_t)size / 8 * 5), 0);
 	drop(&n, 1);
@@ -529,7 +537,7 @@ START_TEST(nothing_is_deleted_while_the_store_is_in_doubt)
 	restart(&n);
 	kv_bulk_set_doubt(n.kv, true);
 	for (unsigned k = 0; k < PASS_STEPS; k++)
-		kv_tidy(n.kv, false);
+		sweep(&n);
 	ck_assert_int_eq(erase_files(&n), ERR_CORRUPT);
 	ck_assert_uint_eq(files_of(&n), 1);
 	kv_bulk_set_doubt(n.kv, false);

@@ -57,7 +57,7 @@ START_TEST(rows_go_and_come_back)
 	rows_fill(kv, (struct pgen){ { 4 }, 1 }, pos, 3, 1000);
 	struct piece *all = pieces_take(&s, &count);
 	ck_assert_int_eq(sink_all(&sink, all, count, count), OK);
-	ck_assert(row_sink_is_whole(&sink));
+	ck_assert_int_eq(row_sink_finish(&sink), OK);
 
 	struct row_place sent = rows_sum(kv, NULL, from), there = rows_sum(kv, NULL, to);
 	sums_equal(&sent, &there);
@@ -151,7 +151,7 @@ START_TEST(a_missing_or_damaged_piece_shows)
 		int rc = sink_all(&sink, all, count, missing ? i / 2 : count);
 		p->at[p->bytes / 2] ^= 0x10;
 		ck_assert(rc == OK || rc == ERR_CORRUPT);
-		if (rc == OK && row_sink_is_whole(&sink)) {
+		if (rc == OK && row_sink_finish(&sink) == OK) {
 			struct row_place there = rows_sum(kv, NULL, sink.to);
 
 			ck_assert_uint_ne(sent.checksum, there.checksum);

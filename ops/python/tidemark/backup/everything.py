@@ -27,7 +27,7 @@ from tidemark.backup.private_server import configured, die_with_parent, offline
 from tidemark.backup.saved import settings_in
 from tidemark.backup.unfinished import clear, whole_or_nothing
 from tidemark.backup.unpack import UNCHANGED, Wanted, unpack, unpacked
-from tidemark.backup.vault import Damaged, Run, Share, Vaults
+from tidemark.backup.vault import BODY_FILES, Damaged, Run, Share, Vaults
 from tidemark.backup.words import size_text, time_text
 from tidemark.machine import data_says
 from tidemark.messages import Trouble, command_of, say
@@ -187,7 +187,7 @@ class Merging:
                 if self.reached:
                     self.add(part)
                 else:  # the last candidate has to serve even if its tables are damaged
-                    self.begin(part, UNCHANGED if part is parts[-1] else (".bulk",))
+                    self.begin(part, UNCHANGED if part is parts[-1] else BODY_FILES)
             except Damaged as e:
                 say("%s; skipping the backup of node %d" % (e, part.run.node))
                 self.damaged.append(part)

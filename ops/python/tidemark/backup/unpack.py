@@ -16,14 +16,14 @@ from dataclasses import dataclass, replace
 from tidemark.backup import cold_stores
 from tidemark.backup.private_server import cold_section, offline, serving
 from tidemark.backup.session import Server
-from tidemark.backup.vault import Content, Progress, Run, Share
+from tidemark.backup.vault import BODY_FILES, Content, Progress, Run, Share
 from tidemark.backup.words import size_text, time_text
 from tidemark.backup.writing import Writing
 from tidemark.migrate.admin import Admin
 from tidemark import progress as shown
 from tidemark.messages import Trouble, say
 
-UNCHANGED = (".sst", ".blob", ".bulk")  # files that a server reads, or removes
+UNCHANGED = (".sst", ".blob", *BODY_FILES)  # files that a server reads, or removes
 CHANGES = "changes"
 TEMPORARY = "restore-"
 ELSEWHERE = "/var/tmp"
@@ -67,7 +67,7 @@ def files_at(share: Share, run: Run, moment: float) -> tuple[dict[str, Content],
     if later is None:
         return files, run.time
     for name, content in later.files.items():
-        if name == CHANGES or name.startswith("bulk/"):
+        if name == CHANGES or name.endswith(".bulk"):  # the log refers to no compressed file
             if name in files and files[name].stamp != content.stamp:
                 return own, run.time  # a name that came again: both are needed
             if name in files and files[name].file != content.file and (

@@ -37,6 +37,7 @@ AHEAD_BYTES = 8 << 20  # of reading
 RUN_NAME = "%Y%m%dT%H%M%SZ"
 NEW = "new-"
 BAD = ".bad"
+BODY_FILES = (".bulk", ".zst")  # the suffixes in bulk/
 
 Progress = Callable[[int], None]  # so many more bytes
 
@@ -202,7 +203,7 @@ class Share:
     def is_whole(self, at: int) -> bool:
         """Is all there but, perhaps, some large messages?"""
         with suppress(Trouble, OSError):
-            return all(name.endswith(".bulk")
+            return all(name.endswith(BODY_FILES)
                        or os.path.getsize(self.file_path(content.file)) >= content.size
                        for name, content in self.run(at).files.items())
         return False

@@ -1,0 +1,251 @@
+"""Large messages settle in compressed files of one partition each, and stay as they were."""
+import itertools
+import os
+import random
+import shutil
+
+import pytest
+
+from lib import compressed, disks, erasure, history
+from lib.backups import Place, expunge, next_second
+from lib.bitflips import (append_all, assert_consistent, bodies, flip_in_mail, random_mail, scrub,
+                          write_to_files)
+from lib.compressed import (AS_RELEASED, NEVER, SOON, await_compression, bytes_in,
+                            files_by_partition, wordy_mail)
+from lib.server import Server, with_hooks
+from lib.waiting import wait_until
+
+pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("examines the files of bulk/")]
+
+LARGE = 100_000  # one chunk
+CONVERTED = "large bodies have been moved from state/ to bulk/"
+LIMIT = compressed.LIMIT_SECONDS
+
+
+@pytest.fixture(autouse=True)
+def needs_hooks():
+    if not with_hooks():
+        pytest.skip("built without TIDEMARK_HOOKS")
+
+
+@pytest.fixture
+def node():
+    server = Server(extra="partitions: 2\n", args=("--collect-after", "1"))
+    server.usual_env, server.rng = dict(server.env), random.Random(1)
+    yield server
+    server.remove()
+
+
+def restart(node, env):
+    assert node.stop() == 0, node.log_tail()
+    node.env = {**node.usual_env, **env}
+    node.start()
+
+
+def fill(node, partition, mails):
+    """Appends the messages to a new account in the partition, and returns its name."""
+    known = {account["name"] for account in node.admin.list()}
+    name = next(name for name in map("user{}".format, itertools.count()) if name not in known
+                and node.admin.checked("GET", "/cluster/owner/" + name)["partition"] == partition)
+    with erasure.log_in(node, name) as c:
+        append_all(c, mails)
+    return name
+
+
+def stored(node, name):
+    with erasure.log_in(node, name, create=False) as c:
+        return bodies(c)
+
+
+def wordy_mails(node, count):
+    return [wordy_mail(node.rng, LARGE) for _ in range(count)]
+
+
+def minimum_protocol(node):
+    with open(os.path.join(node.data, "node")) as f:
+        return dict(line.split() for line in f).get("protocol")
+
+
+def test_an_erasure_rewrites_only_the_files_of_its_partition(node):
+    restart(node, SOON)
+    markers = {"body": erasure.marker()}
+    mails = [wordy_mails(node, 12), wordy_mails(node, 12)]
+    names = [fill(node, partition, mails[partition]) for partition in (0, 1)]
+    leaver = fill(node, 0, [wordy_mail(node.rng, LARGE, markers["body"])])
+    await_compression(node.admin)
+    assert bytes_in(node.data, "bulk/*") < 25 * LARGE / 2
+    assert minimum_protocol(node) == "11"
+    before = files_by_partition(node.data)
+    assert "bulk/zst" in erasure.places(erasure.find(node.data, markers))
+
+    with erasure.log_in(node, names[1], create=False) as c:
+        expunge(c, "1")
+    node.admin.delete(leaver)
+    erasure.erase(node, leaver)
+    after = files_by_partition(node.data)
+    assert erasure.find(node.data, markers) == {}
+    assert after[0] != before[0] and after[1] == before[1]
+    assert bytes_in(node.data, "state/*.blob") < LARGE
+    assert [stored(node, name) for name in names] == [mails[0], mails[1][1:]]
+    assert node.stop() == 0
+    assert_consistent(node.data)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("loss", ["nothing", "erasure-partitions", "a file of bulk/"])
+def test_an_erasure_finds_the_partition_after_a_restart(node, loss, tmp_path):
+    restart(node, NEVER)
+    markers = {"body": erasure.marker()}
+    mails = wordy_mails(node, 12)
+    name = fill(node, 1, mails)
+    leaver = fill(node, 1, [wordy_mail(node.rng, LARGE, markers["body"])])
+    restart(node, SOON)
+    await_compression(node.admin)
+    [file] = [os.path.join(node.data, "bulk", f) for f in files_by_partition(node.data)[1]]
+    node.admin.delete(leaver)
+    node.kill()
+    if loss == "erasure-partitions":
+        os.remove(os.path.join(node.data, loss))
+    elif loss != "nothing":
+        shutil.move(file, tmp_path / "away")
+    node.start()
+    erasure.erase(node, leaver)
+    if loss == "a file of bulk/":
+        shutil.move(tmp_path / "away", file)
+        erasure.erase(node, leaver)
+    assert erasure.find(node.data, markers) == {}
+    assert stored(node, name) == mails
+
+
+@pytest.mark.slow
+def test_the_space_of_expunged_messages_returns(node):
+    restart(node, {**SOON, "TIDEMARK_SWEEP_STEPS": "10"})
+    mails = wordy_mails(node, 30)
+    name = fill(node, 0, mails)
+    await_compression(node.admin)
+    before = bytes_in(node.data, "bulk/*")
+    with erasure.log_in(node, name, create=False) as c:
+        expunge(c, ",".join(map(str, range(1, 31, 3))))
+    wait_until(lambda: bytes_in(node.data, "bulk/*") < before * 0.7, LIMIT, 0.2)
+    assert stored(node, name) == [mail for i, mail in enumerate(mails) if i % 3 != 0]
+
+
+def move_into_state(node):
+    restart(node, AS_RELEASED)
+    await_compression(node.admin)
+    assert node.stop() == 0
+    assert not bytes_in(node.data, "bulk/*") and minimum_protocol(node) is None
+
+
+@pytest.mark.parametrize("release", [pytest.param(None, marks=pytest.mark.ci),
+                                     pytest.param("e024e4f1", marks=pytest.mark.slow)])
+def test_the_large_bodies_of_older_releases_leave_state(node, release):
+    if release:
+        try:
+            program = history.program(release, "debug")
+        except LookupError as e:
+            pytest.skip(str(e))
+        node.command = lambda: [program, *Server.command(node)[1:]]
+    restart(node, AS_RELEASED)
+    mails = [[*wordy_mails(node, 5), wordy_mail(node.rng, 5000), random_mail(node.rng, 400_000)]
+             for _ in range(2)]
+    names = [fill(node, partition, mails[partition]) for partition in (0, 1)]
+    move_into_state(node)
+    assert bytes_in(node.data, "state/*.blob") > 10 * LARGE
+
+    node.command = lambda: Server.command(node)
+    restart(node, SOON)
+    node.wait_log(CONVERTED, LIMIT)
+    assert bytes_in(node.data, "state/*.blob") < LARGE
+    assert files_by_partition(node.data).keys() == {0, 1} and minimum_protocol(node) == "11"
+    assert [stored(node, name) for name in names] == mails
+    assert node.stop() == 0
+    assert_consistent(node.data)
+
+
+@pytest.mark.slow
+def test_the_conversion_fits_on_a_disk_that_is_85_percent_full(node):
+    """The reserve takes a sixteenth of such a small disk, and counts as free."""
+    try:
+        disk = disks.SmallDisk(node.data)
+    except OSError as e:
+        pytest.skip("cannot mount a tmpfs: %s" % e)
+    try:
+        node.extra += "search: {index: false}\nerasure: {rate: 1G}\n"
+        restart(node, {**AS_RELEASED, "TIDEMARK_BULK_FILE_BYTES": str(4000 << 20)})
+        names = [fill(node, i % 2, [random_mail(random.Random(i * 100 + k), 5_000_000)
+                                    for k in range(40)]) for i in range(2)]
+        restart(node, node.env)
+        await_compression(node.admin)
+        assert node.stop() == 0
+        os.remove(os.path.join(node.data, "reserve"))
+        in_state = bytes_in(node.data, "state/*")
+        disk.narrow(int(in_state / 0.75 * 0.25))
+        restart(node, SOON)
+        node.wait_log(CONVERTED, 900)
+        assert bytes_in(node.data, "state/*") < in_state / 20
+        assert not [line for line in node.logs if "level=error" in line]
+        for i, name in enumerate(names):
+            assert stored(node, name) == [random_mail(random.Random(i * 100 + k), 5_000_000)
+                                          for k in range(40)]
+    finally:
+        node.kill()
+        disk.end()
+
+
+@pytest.mark.slow
+def test_an_older_state_finds_the_chunks_that_have_moved_since(node, tmp_path):
+    restart(node, NEVER)
+    mails = wordy_mails(node, 5)
+    name = fill(node, 0, mails)
+    restart(node, NEVER)
+    assert node.stop() == 0
+    shutil.copytree(os.path.join(node.data, "state"), tmp_path / "state")
+    restart(node, SOON)
+    await_compression(node.admin)
+    assert node.stop() == 0
+    shutil.rmtree(os.path.join(node.data, "state"))
+    shutil.copytree(tmp_path / "state", os.path.join(node.data, "state"))
+    restart(node, SOON)
+    node.wait_log("which was found in bulk/", LIMIT)
+    assert stored(node, name) == mails
+    scrub(node.admin, "--now")
+
+
+@pytest.mark.slow
+def test_nothing_moves_while_a_backup_has_its_copy(node):
+    restart(node, NEVER)
+    fill(node, 0, wordy_mails(node, 5))
+    restart(node, {**SOON, "TIDEMARK_COMPRESS_SECONDS": "3"})
+    write_to_files(node.admin)
+    wait_until(lambda: bytes_in(node.data, "bulk/*.zst"), LIMIT, 0.05)
+    assert not os.path.exists(os.path.join(node.data, "copy"))
+
+
+@pytest.mark.ci
+def test_backups_restore_a_moment_before_a_compression_and_report_damage():
+    site, rng = Place(extra="partitions: 1\n", env=SOON), random.Random(1)
+    try:
+        mails = [wordy_mail(rng, LARGE) for _ in range(6)]
+        with site.client() as c:
+            append_all(c, mails[:2])
+            await_compression(site.server.admin)
+            site.ops("backup")
+            append_all(c, mails[2:4])
+            moment = next_second()
+            append_all(c, mails[4:])
+        site.ops("backup")
+        await_compression(site.server.admin)
+        flip_in_mail(site.server.data, "bulk/*.zst", mails[5])
+        _, result = site.ops("backup", code=1)
+        assert [m["uid"] for m in result["missing"]] == [6]
+
+        data = site.server.path("restored")
+        site.ops("restore", "--to", data, "--at", moment)
+        other = site.started_with(data)
+        try:
+            assert bodies(site.client(other)) == mails[:4] and minimum_protocol(other) == "11"
+        finally:
+            other.remove()
+    finally:
+        site.server.remove()

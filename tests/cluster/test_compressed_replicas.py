@@ -1,0 +1,82 @@
+"""The replicas compress their large bodies after `finalize`, and repair them for each other."""
+import random
+
+import pytest
+
+from lib.bitflips import append_all, bodies, files, flip_anywhere, flip_in_mail, scrub
+from lib.compressed import (AS_RELEASED, LIMIT_SECONDS, NEVER, SOON, await_compression, bytes_in,
+                            wordy_mail)
+from lib.lost_bodies import erase
+from lib.server import with_hooks
+from lib.waiting import wait_until
+from repairs import assert_repaired
+
+LARGE = 300_000
+
+
+@pytest.fixture(autouse=True)
+def needs_hooks():
+    if not with_hooks():
+        pytest.skip("built without TIDEMARK_HOOKS")
+
+
+def fill(cluster, count):
+    rng = random.Random(1)
+    account, mails = cluster.account(), [wordy_mail(rng, LARGE) for _ in range(count)]
+    append_all(cluster.connect(1, account), mails)
+    return account, mails
+
+
+def await_compression_everywhere(cluster):
+    for n in cluster.ids():
+        await_compression(cluster.admin(n))
+
+
+@pytest.mark.slow
+def test_the_old_format_stays_until_finalize(make_cluster):
+    cluster = make_cluster(partitions=2, env={**SOON, **AS_RELEASED})
+    account, mails = fill(cluster, 6)
+    del cluster.env["TIDEMARK_PROTOCOL"]
+    for n in cluster.ids():
+        cluster.restart(n)
+        cluster.wait_healthy()
+    erase(cluster.admin(1), cluster.account().name)
+    await_compression_everywhere(cluster)
+    for n in cluster.ids():
+        assert bytes_in(cluster.data(n), "state/*.blob") > LARGE
+        assert not files(cluster.data(n), "bulk/*")
+
+    cluster.ops("finalize")
+    wait_until(lambda: all("large bodies have been moved" in cluster.log(n) for n in cluster.ids()),
+               LIMIT_SECONDS, 0.5)
+    assert all(bytes_in(cluster.data(n), "state/*.blob") < LARGE for n in cluster.ids())
+    assert_repaired(cluster, [(account, mails)])
+
+
+@pytest.mark.ci
+def test_a_snapshot_goes_into_compressed_files(make_cluster):
+    cluster = make_cluster(2, partitions=2, env=NEVER)
+    account, mails = fill(cluster, 6)
+    erase(cluster.admin(1), cluster.account().name)  # which truncates the logs
+    cluster.add()
+    cluster.wait_healthy()
+    assert 0 < bytes_in(cluster.data(3), "bulk/*.zst") < len(mails) * LARGE / 2
+    assert bytes_in(cluster.data(3), "state/*.blob") < LARGE
+    assert_repaired(cluster, [(account, mails)])
+
+
+@pytest.mark.slow
+def test_nodes_that_are_85_percent_full_repair_each_kind_of_file(make_cluster):
+    """All nodes have damage, in other messages."""
+    cluster = make_cluster(partitions=2, env=SOON, small_disks=(1, 2, 3))
+    account, mails = fill(cluster, 20)
+    await_compression_everywhere(cluster)
+    for i, n in enumerate(cluster.ids()):
+        disk = cluster.disks[n]
+        disk.narrow(2000 << 20)
+        with open(cluster.data(n) + "/other mail", "wb") as f:
+            f.write(bytes(1650 << 20))
+        flip_in_mail(cluster.data(n), "bulk/*.zst", mails[i])
+        flip_anywhere(random.Random(i), cluster.data(n), "state/*.sst")
+    assert all(node["found"] > 0 for node in scrub(cluster.admin(1), "--now")[1])
+    assert_repaired(cluster, [(account, mails)])
