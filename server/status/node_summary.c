@@ -58,6 +58,7 @@ static const struct summed_metric {
 	{ "tidemark_scrub_affected_messages", NULL },
 	{ "tidemark_scrub_damaged", NULL },
 	{ "tidemark_scrub_due_time_seconds", NULL },
+	{ "tidemark_state_bytes", NULL },
 	{ "tidemark_search_index_behind_seconds", NULL },
 };
 

@@ -167,6 +167,9 @@ tidemark_backup_time_seconds 0
     assert found == ["node 1: the certificate for clients expires in 2 days",
                      "node 1: only 5 B of disk space is free", "node 1: there is no backup"]
     assert not list(troubles.soon_of(1, figures.parse(""), commands))  # of a release before
+    text = "tidemark_disk_free_bytes 20\ntidemark_disk_total_bytes 100\ntidemark_state_bytes 21\n"
+    assert [t.what for t in troubles.soon_of(1, figures.parse(text), commands)] == [
+        "node 1: less disk space is free than state/ occupies"]
 
 
 def test_how_far_it_is_is_shown_while_it_is_waited_for(says, monkeypatch, capsys):

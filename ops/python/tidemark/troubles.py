@@ -213,6 +213,9 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
     if free < total * DISK_SHARE:
         yield advised("disk", "%s: only %s of disk space is free" % (name, size_text(free)),
                       commands, node)
+    elif free < value(f, "tidemark_state_bytes"):
+        yield advised("repair_space", "%s: less disk space is free than state/ occupies" % name,
+                      commands, node)
     yield from backup_of(node, f, commands)
     if value(f, "tidemark_scrub_affected_messages"):
         yield advised("readable", "%s: damaged data cannot be repaired" % name, commands, node)

@@ -310,6 +310,11 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 		health_report(h, "disk", id, 0,
 			      json_sprintf("node %lld: only %s of disk space is free", id, size));
 		g_free(size);
+	} else if (free_bytes < health_metric(s, "tidemark_state_bytes", "", 0)) {
+		health_report(
+			h, "repair_space", id, 0,
+			json_sprintf("node %lld: less disk space is free than state/ occupies",
+				     id));
 	}
 	if (behind > HOUR_SECONDS)
 		health_report(h, "index", id, (json_int_t)(now - behind),

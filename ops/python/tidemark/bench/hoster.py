@@ -99,8 +99,10 @@ def measure(systems: list[LocalSystem], users: int, runs: int) -> list[Json]:
                 line["loads"][load.name] = results
     messages = plan.mailboxes * (runs + 2)  # with the warm-up, and the message to fetch
     for line, files in zip(lines, for_all(lambda s: s.mail_files(), systems)):
-        stored = sum(512 * os.stat(path).st_blocks for path in files)
-        line["disk_per_byte"] = stored / (messages * MEAN_BYTES)
+        shares = {path: 512 * os.stat(path).st_blocks / (messages * MEAN_BYTES) for path in files}
+        line["disk_per_byte"] = sum(shares.values())
+        line["state_per_byte"] = sum(share for path, share in shares.items()
+                                     if os.path.basename(os.path.dirname(path)) == "state")
     return lines
 
 

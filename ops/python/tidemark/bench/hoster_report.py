@@ -48,12 +48,14 @@ def users_by_resource(line: Json, assumed: Json) -> dict[str, float]:
     def fitting(available: float, each: float) -> float:
         return available / each if each > 0 else math.inf
     limit = math.inf if line["server"] == "dovecot" else assumed["connections"]
+    with_repair = line["disk_per_byte"] + line.get("state_per_byte", 0)  # a rebuild copies state/
     return {
         "CPU": users_by_cpu(line, assumed, "full"),
         "memory": fitting(USABLE_MEMORY * assumed["memory"],
                           CONNECTIONS * line["connection_bytes"]),
         "connections": limit / CONNECTIONS,
-        "disk": fitting(USABLE_DISK * assumed["disk"], assumed["mail"] * line["disk_per_byte"])}
+        "disk": min(fitting(USABLE_DISK * assumed["disk"], assumed["mail"] * line["disk_per_byte"]),
+                    fitting(assumed["disk"], assumed["mail"] * with_repair))}
 
 
 def rows_of(line: Json, assumed: Json) -> dict[str, str]:
