@@ -400,28 +400,6 @@ int data_copy_begin(struct data_copy *c)
 	return rc;
 }
 
-static void truncated(struct log_write *w, void *receiver)
-{
-	(void)receiver;
-	free(w);
-}
-
-/* Else a partition in which nothing happens any more would keep what was taken. It is on the disk
- * as rows, since the copy was made of them (rule S6). Among others the owner truncates, as his
- * peers may need more. */
-static void truncate_logs(const struct data_copy *c)
-{
-	for (unsigned i = 0; !c->db->identity.clustered && i < c->db->identity.partitions; i++) {
-		struct log_write *w = mem_alloc(sizeof(*w));
-
-		*w = (struct log_write){ .partition = { (uint16_t)i },
-					 .done = truncated,
-					 .truncate = true,
-					 .truncate_to = c->at[i] };
-		log_submit(c->db->log, w);
-	}
-}
-
 int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest, bool is_complete)
 {
 	size_t bytes = strlen(name);
@@ -437,7 +415,7 @@ int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest, bool 
 			c->taken_at = clock_real_seconds();
 		c->is_incomplete = !is_complete;
 		log_hold_set(log_hold_of(c->db->log), c->at);
-		truncate_logs(c);
+		log_resume_truncations(c->db->log);
 	}
 	(void)pthread_mutex_unlock(&c->lock);
 	return rc;

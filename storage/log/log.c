@@ -663,6 +663,20 @@ void log_submit(struct log *l, struct log_write *w)
 	inbox_force_one(&l->inbox, &w->message);
 }
 
+static void free_write(struct log_write *w, void *receiver)
+{
+	(void)receiver;
+	free(w);
+}
+
+void log_resume_truncations(struct log *l)
+{
+	struct log_write *w = mem_alloc(sizeof(*w));
+
+	*w = (struct log_write){ .done = free_write, .resume_truncations = true };
+	log_submit(l, w);
+}
+
 bool log_is_full(const struct log *l)
 {
 	return atomic_load_explicit(&l->full, memory_order_relaxed) ||

@@ -125,6 +125,9 @@ int log_rows(struct log *l, partition_id p, log_seq after, log_seq last,
 	     int (*fn)(void *data, log_seq seq, struct span row), void *data);
 /* What stays in the log though it is truncated. */
 struct log_hold *log_hold_of(struct log *l);
+/* Completes the truncations that the hold has delayed, as far as it now allows. An idle partition
+ * would not request them again. Thread: any. */
+void log_resume_truncations(struct log *l);
 
 /* Prepare w for the writer's inbox; then log_send() gathers it with the others of the turn. */
 void log_write_prepare(struct log *l, struct log_write *w);

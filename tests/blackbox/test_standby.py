@@ -12,7 +12,7 @@ import time
 import pytest
 
 from lib import erasure, history, jmapc
-from lib.backups import expunge, rescue
+from lib.backups import expunge, rescue, take_copy
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                           flip_in_mail, random_mail, run_script, scrub, write_to_files)
 from lib.cold_commands import wait_packed
@@ -423,6 +423,14 @@ def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby
     take_over(standby, "switch")
     assert inboxes(standby.connect) == expected and standby.stop() == 0
     assert_consistent(standby.data)
+
+
+def test_a_backup_leaves_the_log_to_an_absent_standby(main, standby):
+    assert standby.stop() == 0
+    store(main, "ann", SMALL, LARGE)
+    take_copy(main.admin)
+    standby.start().wait_synced()
+    assert "snapshot installed" not in "".join(standby.logs)
 
 
 def test_an_erasure_waits_for_the_log_only_until_the_standby_has_it(make_site):

@@ -7,8 +7,8 @@ import time
 from lib import imapc
 from lib.imapc import Lit
 from lib.mails import simple_mail
-from lib.server import ROOT, Server, binary
-from lib.waiting import let_time_pass
+from lib.server import ROOT, Admin, Server, binary
+from lib.waiting import let_time_pass, wait_until
 from tidemark.backup.vault import Vault
 
 SOON = "0.000001"  # days
@@ -60,6 +60,16 @@ def rescue(server, *args, code=0):
         env=dict(os.environ, TIDEMARKD=binary()), text=True, capture_output=True, timeout=300)
     assert done.returncode == code, done.stderr
     return done.stderr, json.loads(done.stdout or "null")
+
+
+def take_copy(admin: Admin) -> str:
+    """Does to a node what a backup does. Returns the backup at which the copy's changes begin."""
+    admin.checked("POST", "/copy")
+    wait_until(lambda: admin.checked("GET", "/copy")["state"] == "ready")
+    after: str = admin.checked("GET", "/copy").get("after") or ""
+    admin.checked("PUT", "/copy", {"taken": "test"})
+    admin.checked("DELETE", "/copy")
+    return after
 
 
 def append(c, names, folder="INBOX", flags="", size=0):
