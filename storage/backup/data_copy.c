@@ -278,13 +278,36 @@ static void add_changes(struct data_copy *c, const struct log_pos *before)
 		memcpy(c->after, c->name, sizeof(c->after));
 }
 
+/* Holds the flusher, also after an error, and reads C. A follower has every acknowledged change in
+ * its log (R3), but applies it only when it learns of the commit. The wait for that is bounded,
+ * because an entry may never be committed. */
+static int hold_after_commits(struct data_copy *c)
+{
+	unsigned count = c->db->identity.clustered ? c->db->identity.partitions : 0, reached = 0;
+	g_autofree log_seq *ends = g_new(log_seq, count);
+	uint64_t end_ms = clock_boot_ms() + COMMITS_WAIT_MILLISECONDS;
+
+	for (unsigned i = 0; i < count; i++)
+		ends[i] = marks_acknowledged(c->db->marks, (partition_id){ (uint16_t)i });
+	for (;;) {
+		int rc = flusher_hold(c->db->flusher);
+
+		if (rc == OK)
+			rc = read_applied(c);
+		while (reached < count && c->at[reached].seq.v >= ends[reached].v)
+			reached++;
+		if (rc < 0 || reached == count || clock_boot_ms() >= end_ms)
+			return rc;
+		flusher_go_on(c->db->flusher);
+		g_usleep(COMMITS_POLL_MILLISECONDS * G_TIME_SPAN_MILLISECOND);
+	}
+}
+
 /* state/ and what belongs to it, while nothing is written there. */
 static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_held)
 {
-	int rc = flusher_hold(c->db->flusher); /* what was answered is in it */
+	int rc = hold_after_commits(c);
 
-	if (rc == OK)
-		rc = read_applied(c);
 	*ret_held = rc == OK && hold_begins(c, before);
 	if (rc == OK)
 		rc = write_marks(c);
@@ -294,32 +317,12 @@ static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_hel
 	return rc;
 }
 
-/* A follower has every acknowledged change in its log (R3), but applies it only when it learns of
- * the commit. The wait is bounded, because an entry may never be committed. */
-static void await_commits(struct data_copy *c)
-{
-	unsigned count = c->db->identity.partitions, reached = 0;
-	g_autofree log_seq *ends = g_new(log_seq, count);
-	uint64_t end_ms = clock_boot_ms() + COMMITS_WAIT_MILLISECONDS;
-
-	for (unsigned i = 0; i < count; i++)
-		ends[i] = marks_acknowledged(c->db->marks, (partition_id){ (uint16_t)i });
-	while (flusher_flush_now(c->db->flusher, false) == OK && read_applied(c) == OK) {
-		while (reached < count && c->at[reached].seq.v >= ends[reached].v)
-			reached++;
-		if (reached == count || clock_boot_ms() >= end_ms)
-			return;
-		g_usleep(COMMITS_POLL_MILLISECONDS * G_TIME_SPAN_MILLISECOND);
-	}
-}
-
 static int make_parts(struct data_copy *c, struct log_pos *before)
 {
 	bool held = false;
 	int rc = file_make_dir(c->made);
 
 	c->after[0] = '\0';
-	await_commits(c);
 	if (rc == OK)
 		rc = copy_state(c, before, &held);
 	if (rc == OK)
