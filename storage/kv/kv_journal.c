@@ -33,7 +33,8 @@
 #include <string.h>
 
 enum { SPARE_FILES = 4, SLACK_SEGMENTS = 4, CARRY_BYTES = 64 << 10, READ_AHEAD_BYTES = 64 << 10 };
-enum { LEFT_PART = 16 }; /* of a file's bytes: little is left */
+enum { READ_GAP_BYTES = 4096 }; /* between two rows: a second read costs less than more of it */
+enum { LEFT_PART = 16 };        /* of a file's bytes: little is left */
 enum { ERASE_STEP_BYTES = 256 << 10 };
 enum { RENEW_STEP_BYTES = 1 << 20 };
 
@@ -254,9 +255,9 @@ struct window {
 };
 
 /* The lock is held. */
-static void window_open(struct kv_journal *k, struct window *w, size_t ahead)
+static void window_open(struct kv_journal *k, struct window *w)
 {
-	*w = (struct window){ .ahead = ahead };
+	*w = (struct window){ 0 };
 	w->reading.oldest = k->count > 0 ? k->segments[0].file.number : 0;
 	w->reading.next = k->readings;
 	k->readings = &w->reading;
@@ -289,14 +290,19 @@ static int window_fill(struct kv_journal *k, struct window *w, const struct jour
 	return rc;
 }
 
+static bool window_has(const struct window *w, const struct journal_place *p)
+{
+	return w->segment == p->segment && p->at >= w->at &&
+	       (uint64_t)p->at + p->bytes <= w->at + w->buf.bytes;
+}
+
 /* The row stands in the window until the next is read. */
 static int row_read(struct kv_journal *k, struct window *w, const struct journal_place *p,
 		    struct journal_row *ret)
 {
 	int rc = OK;
 
-	if (w->segment != p->segment || p->at < w->at ||
-	    (uint64_t)p->at + p->bytes > w->at + w->buf.bytes)
+	if (!window_has(w, p))
 		rc = window_fill(k, w, p);
 	if (rc == OK && !journal_row_get((const uint8_t *)w->buf.at + (p->at - w->at), p->bytes,
 					 p->segment, p->at, ret))
@@ -313,7 +319,7 @@ static int read_one(struct kv_journal *k, bool found, const struct journal_place
 	struct journal_row row;
 	struct window w;
 
-	window_open(k, &w, 0);
+	window_open(k, &w);
 	pthread_mutex_unlock(&k->lock);
 	int rc = found ? row_read(k, &w, p, &row) : ERR_NOT_FOUND;
 	if (rc == OK)
@@ -360,6 +366,23 @@ static int journal_last(struct kv *kv, enum kv_family f, struct kv_range range, 
 	return read_one(k, found, &p, fn, data);
 }
 
+/* Returns how much to read at `first`, for the rows that closely follow it. The rows of many
+ * partitions alternate in a file, so a fixed amount would read it once for each of them. */
+static size_t bytes_of_run(struct journal_slice rest, const struct journal_place *first)
+{
+	uint64_t end = (uint64_t)first->at + first->bytes;
+
+	for (const struct journal_entry *e; (e = journal_slice_next(&rest)) != NULL;) {
+		const struct journal_place *p = &e->place;
+
+		if (p->segment != first->segment || p->at < end || p->at > end + READ_GAP_BYTES ||
+		    (uint64_t)p->at + p->bytes > (uint64_t)first->at + READ_AHEAD_BYTES)
+			break;
+		end = (uint64_t)p->at + p->bytes;
+	}
+	return (size_t)(end - first->at);
+}
+
 static int journal_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 			   struct kv_range range, kv_row_fn fn, void *data)
 {
@@ -374,9 +397,11 @@ static int journal_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_f
 	assert(s == NULL);
 	pthread_mutex_lock(&k->lock);
 	journal_slice_take(&k->index, journal_key_of(range.lo), journal_key_of(range.hi), &slice);
-	window_open(k, &w, READ_AHEAD_BYTES);
+	window_open(k, &w);
 	pthread_mutex_unlock(&k->lock);
 	while (rc == OK && (e = journal_slice_next(&slice)) != NULL) {
+		if (!window_has(&w, &e->place))
+			w.ahead = bytes_of_run(slice, &e->place);
 		rc = row_read(k, &w, &e->place, &row);
 		if (rc == OK)
 			rc = fn(data, row.key, row.value);
@@ -479,7 +504,7 @@ static int carry_gather(struct kv_journal *k, size_t most)
 
 	pthread_mutex_lock(&k->lock);
 	journal_slice_take(&k->index, k->carry_from, key_max, &slice);
-	window_open(k, &w, 0);
+	window_open(k, &w);
 	pthread_mutex_unlock(&k->lock);
 	while (rc == OK && rows_of(k->carried)->bytes < JOURNAL_PAGE_BYTES + most &&
 	       (e = journal_slice_next(&slice)) != NULL) {
