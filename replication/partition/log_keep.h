@@ -1,4 +1,4 @@
-/* log_keep.h: how much of a log is kept behind what is in state/, so that a follower that was away
+/* log_keep.h: how much of a log is usually kept behind what is in state/, so that a follower that was away
  * for a moment finds what it lacks: about LOG_KEEP_BYTES, and nothing when there was nothing new
  * for LOG_KEEP_SECONDS. Pure. */
 #ifndef REPLICATION_PARTITION_LOG_KEEP_H

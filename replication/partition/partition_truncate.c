@@ -1,16 +1,18 @@
-/* partition_truncate.c: the log of a replica among others is cut by its owner, not by the flusher:
- * behind what is on the disk in state/ (S6) some of it is kept for peers that were away, and all
- * that a snapshot under way will need (S10). While room is scarce nothing is kept for others: the
- * log also keeps the bodies that came ahead (bulk/), whoever has deleted them. An erasure pass also
- * overrides what is kept for others. */
+/* partition_truncate.c: the partition, not the flusher, truncates a log that others read. Of the
+ * entries that are durable in state/ (S6), it retains those that absent replicas and the standby
+ * may lack (S17, SB6), and all that a snapshot in flight will need (S10). While space is scarce it
+ * retains nothing for others, because the log also pins files in bulk/. */
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
 #include "replication/partition/standby_feed.h"
+#include "storage/base/crash_point.h"
+#include "storage/base/limits.h"
 #include "storage/base/loop.h"
 #include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
+#include "storage/log/log_budget.h"
 
 struct truncation {
 	struct log_write write; /* first */
@@ -37,15 +39,42 @@ static log_seq least(log_seq a, log_seq b)
 	return a.v < b.v ? a : b;
 }
 
+/* Returns true while a replica that has left the partition may still return. */
+static bool awaits_replica(const struct partition *p)
+{
+	const struct node *n = p->owner->node;
+	const struct configuration *c = partition_config(p);
+
+	if (n->peers == NULL || 1 + c->follower_count >= n->options.cluster->copies ||
+	    (c->former_count == 0 && c->learner.v == 0))
+		return false;
+	uint64_t seconds = TEST_BOUND("TIDEMARK_ABSENT_REPLICA_SECONDS", LOG_KEEP_SECONDS);
+
+	return owner_now_ms(p->owner) < p->replica.adopted_ms + seconds * 1000;
+}
+
+/* Returns the last entry that need not be retained for other replicas. A learner gets the usual log
+ * despite the budget, or it might need one snapshot after the other. */
+static log_seq replicas_log_limit(const struct partition *p)
+{
+	log_seq usual = log_keep_from(&p->keep, owner_now_ms(p->owner));
+	log_seq limit = log_budget_excess(p->owner->node->db->log, p->id);
+
+	if (!awaits_replica(p))
+		limit.v = MAX(limit.v, usual.v);
+	if (partition_config(p)->learner.v != 0)
+		limit = least(limit, usual);
+	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
+
+	return erased.v > limit.v ? erased : limit;
+}
+
 static log_seq not_needed(const struct partition *p, bool is_damaged)
 {
 	log_seq to = { atomic_load(&p->flush.persisted_seq) };
-	log_seq kept = log_keep_from(&p->keep, owner_now_ms(p->owner));
-	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
 
 	if (!is_damaged && !room_is_scarce(p->owner->node->db->room))
-		to = least(least(to, standby_feed_log_limit(p, erased)),
-			   erased.v > kept.v ? erased : kept);
+		to = least(to, least(standby_feed_log_limit(p), replicas_log_limit(p)));
 	to = least(to, snapshot_hold(p));
 	return least(to, p->replica.applied);
 }
@@ -54,14 +83,13 @@ static void truncate_log_of(struct partition *p, bool is_damaged)
 {
 	struct log *l = p->owner->node->db->log;
 	log_seq to = not_needed(p, is_damaged);
-	uint64_t version = log_versions_at(&p->replica.log, to);
 
 	/* A rebuild may give older rows to a partition that the flusher has given up. */
 	if (atomic_load(&p->flush.error) != OK || p->restart.is_reading)
 		return;
 	/* The log writer may have skipped an earlier truncation for the next backup. */
-	if (to.v < p->truncated.v + !is_damaged || p->truncating || p->replica.installing ||
-	    version == 0)
+	if (to.v == 0 || to.v < p->truncated.v + !is_damaged || p->truncating ||
+	    p->replica.installing)
 		return;
 	struct truncation *t = g_new0(struct truncation, 1);
 
@@ -71,7 +99,7 @@ static void truncate_log_of(struct partition *p, bool is_damaged)
 		.home = loop_inbox(p->owner->loop),
 		.done = truncated,
 		.truncate = true,
-		.truncate_to = { to, version },
+		.truncate_to = { to, log_versions_at(&p->replica.log, to) },
 		.ignore_hold = is_damaged,
 	};
 	p->truncating = true;

@@ -164,8 +164,8 @@ struct node {
 	_Atomic unsigned settled;                    /* partitions that are recovered or given up */
 	_Atomic unsigned stopped;                    /* of these, given up */
 	_Atomic unsigned standby_rows;               /* replicas that know of a standby */
-	_Atomic int64_t standby_synced_ms;           /* of its last report to a leader here */
-	_Atomic uint64_t standby_points;             /* how often that time has changed */
+	_Atomic uint64_t standby_points;             /* that it was seen to reach (main_site.c) */
+	_Atomic bool is_standby_connected;           /* likewise */
 	_Atomic bool disk_failure_told;
 	_Atomic bool is_setting_aside; /* R22: a partition is being copied */
 	_Atomic bool is_closing;       /* that copy is to be given up */

@@ -14,17 +14,20 @@
 #include "storage/base/crash_point.h"
 #include "storage/change/batch.h"
 #include "storage/change/directory.h"
+#include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
+#include "storage/log/log_budget.h"
 
 #include <assert.h>
 #include <string.h>
 
 enum {
-	RETENTION_MILLISECONDS = 60 * 1000, /* SB6: of the log, and of an unused snapshot */
+	RETENTION_MILLISECONDS = 60 * 1000, /* SB6: of any log, and of an unused snapshot */
 	PAUSE_MAX_MILLISECONDS = 200,
-	/* SB8. The next two points that the standby reports may have been found already, and the
-	 * third may end before an open group. Counting them needs no clock. */
-	POINTS_TO_COPY = 4,
+	/* SB6. The next two points of which the node hears may have been reported already, and two
+	 * more may have been found. The fifth may end before an open group. Counting them needs no
+	 * clock. */
+	POINTS_TO_COPY = 6,
 	PACK_LAG_MAX_SECONDS = 12 * 3600, /* half of the shortest cold.keep */
 };
 
@@ -43,6 +46,7 @@ struct standby_feed {
 	log_seq copied;  /* the standby has the entries up to this one */
 	log_seq copying; /* and these, once node.standby_points has reached: */
 	uint64_t awaited_points;
+	log_seq at_most; /* it has no later entry; 0: unknown */
 
 	struct offered_snapshot snapshot;
 
@@ -237,17 +241,28 @@ void standby_feed_tick(struct partition *p, uint64_t now_ms)
 		f->copying = p->replica.applied;
 		f->awaited_points = points + POINTS_TO_COPY;
 	}
+	if (n->is_standby_connected)
+		f->at_most = p->replica.applied;
 	if (n->peers == NULL && partition_recovered(p) && !p->stopped)
 		partition_truncate(p); /* a standalone node has no replica tick */
 }
 
-log_seq standby_feed_log_limit(const struct partition *p, log_seq erased)
+log_seq standby_feed_log_limit(const struct partition *p)
 {
+	const struct node *n = p->owner->node;
 	const struct standby_feed *f = p->standby;
 
 	if (!standby_feed_is_on(p))
 		return (log_seq){ UINT64_MAX };
-	return (log_seq){ MAX(f->older.v, MIN(erased.v, f->copied.v)) };
+	log_seq given_up = log_budget_excess(n->db->log, p->id);
+	log_seq erased = eraser_log_limit(n->eraser, p->id);
+
+	if (eraser_is_urgent(n->eraser))
+		given_up.v = MAX(given_up.v, erased.v);
+	/* It needs a snapshot anyway, so the other partitions get this one's share. */
+	if (f->at_most.v != 0 && p->truncated.v > f->at_most.v && !n->is_standby_connected)
+		given_up.v = UINT64_MAX;
+	return (log_seq){ MAX(f->copied.v, MIN(given_up.v, f->older.v)) };
 }
 
 bool standby_feed_needs_packs(const struct partition *p)
@@ -267,18 +282,13 @@ bool standby_feed_pauses(const struct partition *p)
 static void take_poll(struct partition *p, const Tm__ReadStandby *read)
 {
 	struct standby_feed *f = p->standby;
-	struct node *n = p->owner->node;
 
 	if (!read->pause && f->paused_until_ms != 0)
 		owner_ready(p->owner, p);
 	f->paused_until_ms = read->pause ? owner_now_ms(p->owner) + PAUSE_MAX_MILLISECONDS : 0;
 	if (read->report == NULL || !standby_feed_is_on(p))
 		return;
-	int64_t synced_ms = read->report->synced_ms;
-
-	atomic_store(&f->synced_ms, synced_ms);
-	if (synced_ms != 0 && atomic_exchange(&n->standby_synced_ms, synced_ms) != synced_ms)
-		atomic_fetch_add(&n->standby_points, 1);
+	atomic_store(&f->synced_ms, read->report->synced_ms);
 	if (p->id.v != 0)
 		return;
 	arena_reset(&f->arena);

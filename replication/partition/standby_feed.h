@@ -25,9 +25,8 @@ Tm__SitePhase standby_feed_phase(const struct partition *p);
 bool op_changes_standby_row(const Tm__Op *op);
 /* SB2: returns true if changes have to wait for the search of a point. */
 bool standby_feed_pauses(const struct partition *p);
-/* SB6: returns the last entry that need not be retained. An erasure wants those up to `erased`
- * truncated, and gets the ones that the standby has (SB8). */
-log_seq standby_feed_log_limit(const struct partition *p, log_seq erased);
+/* SB6, SB8: returns the last entry that need not be retained for the standby. */
+log_seq standby_feed_log_limit(const struct partition *p);
 /* SB5: returns the record that starts a new history after a loss, or NULL without a standby. */
 Tm__Record *standby_feed_loss_record(const struct partition *p, struct arena *a);
 /* SB5: returns true if the leader may propose a change. Otherwise it has proposed the first entry

@@ -5,6 +5,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/log/log_repair.h"
 #include "storage/read/reader_kinds.h"
 #include "storage/scrub/repair_peers.h"
 #include "storage/state/store_body.h"
@@ -55,9 +56,14 @@ static void read_entries(struct standby_reader *r)
 {
 	struct log *log = r->o.db->log;
 	log_seq after = { r->o.read->seq };
+	struct log_bounds stored;
 
 	if (after.v > 0 && after.v <= r->o.offered.v)
 		(void)log_read(log, r->o.partition, after, note_previous, r);
+	/* The replica remembers only the newest versions of a long log. */
+	if (r->o.version == 0 && log_stored_bounds(log, r->o.partition, &stored) == OK &&
+	    stored.base.seq.v == after.v)
+		r->o.version = stored.base.version;
 	r->answer.verdict = standby_compare(r->o.read, r->o.offered, r->o.version, r->sum);
 	if (r->answer.verdict != TM__STANDBY_ANSWER__VERDICT__FOUND)
 		return;

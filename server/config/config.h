@@ -147,6 +147,8 @@ struct config {
 		bool subjects;
 	} history;
 
+	uint64_t retained_log_percent; /* storage/log/log_budget.h */
+
 	struct { /* storage/erase/eraser.h */
 		uint64_t deadline_ms, bytes_per_second;
 		bool messages;

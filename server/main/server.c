@@ -420,6 +420,7 @@ static int open_all(struct server *s)
 	server_set_memory(&s->config, s->memory);
 	server_set_scrub(&s->config, s->node);
 	server_set_sharing(&s->config, s->node, &s->sharing);
+	server_set_retained_log(&s->config, s->node);
 	server_set_erasure(&s->config, s->node);
 	return server_open_ports(s);
 }

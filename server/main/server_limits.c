@@ -18,6 +18,7 @@
 #include "storage/change/logins.h"
 #include "storage/change/sharing.h"
 #include "storage/erase/eraser.h"
+#include "storage/log/log_budget.h"
 #include "storage/scrub/scrubber.h"
 
 #include <assert.h>
@@ -120,6 +121,11 @@ void server_set_sharing(const struct config *c, struct node *n, struct sharing_r
 	atomic_store(&n->history_subjects, c->history.subjects);
 	atomic_store(&n->sharing, rules);
 	atomic_store(&n->own_seen, c->sharing.seen == CONFIG_SEEN_OWN);
+}
+
+void server_set_retained_log(const struct config *c, struct node *n)
+{
+	log_budget_set_percent(n->db->log, (unsigned)c->retained_log_percent);
 }
 
 void server_set_erasure(const struct config *c, struct node *n)

@@ -21,6 +21,7 @@ void server_set_memory(const struct config *c, struct memory_budget *b);
 void server_set_pace(const struct config *c, struct meters *m);
 /* `c` and `rules`, which is filled, outlive the node. */
 void server_set_sharing(const struct config *c, struct node *n, struct sharing_rules *rules);
+void server_set_retained_log(const struct config *c, struct node *n);
 void server_set_erasure(const struct config *c, struct node *n);
 /* Look at some accounts of this node: whoever asks for one that does not exist shall see what he
  * sees of these (auth_set_seen()). */

@@ -161,6 +161,7 @@ static void use_reloaded(struct server *s, const struct config *next)
 	s->reloaded = r;
 	server_set_scrub(&r->config, s->node);
 	server_set_sharing(&r->config, s->node, &r->sharing);
+	server_set_retained_log(&r->config, s->node);
 	server_set_erasure(&r->config, s->node);
 	for (unsigned i = 0; i < s->loop_count; i++)
 		front_set_config(s->fronts[i], &r->config);

@@ -290,6 +290,7 @@ static void open_maintenance(struct standby_server *s)
 	s->backup = data_copy_new(n->db, s->config->data);
 	n->eraser = eraser_new(n->db, s->backup, n->scrubber, s->config->data, &newest_protocol);
 	server_set_scrub(s->config, n);
+	server_set_retained_log(s->config, n);
 	server_set_erasure(s->config, n);
 	process_metrics_register(s->metrics);
 	disk_metrics_register(s->metrics, n);

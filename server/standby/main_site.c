@@ -19,7 +19,7 @@ enum { REFRESH_MILLISECONDS = 500 };
 enum { REQUEST_MAX_BYTES = MAX(STANDBY_READS_MAX * 80, MESSAGE_CHUNK_BYTES) };
 
 struct main_site {
-	const struct node *node;
+	struct node *node;
 	const struct config_listens *listen;
 	struct site_repair *repair;
 	struct periodic *watch;
@@ -35,6 +35,7 @@ struct main_site {
 	struct arena arena;
 	const Tm__StandbyAnswer *status;
 	uint64_t asked_ns;
+	int64_t synced_ms; /* of the last point that was counted */
 };
 
 /* ---- the status ---- */
@@ -53,6 +54,20 @@ static bool has_status(struct main_site *s)
 	return has;
 }
 
+/* SB6. Every node reads the status, so even one that leads no partition sees the progress. An old
+ * report may come from a node that leads again. The lock is held. */
+static void note_progress(struct main_site *s, const Tm__StandbyAnswer *status)
+{
+	bool is_connected = standby_is_connected(status);
+
+	s->node->is_standby_connected = is_connected;
+	if (is_connected && status->report->synced_ms > 0 &&
+	    status->report->synced_ms != s->synced_ms) {
+		s->synced_ms = status->report->synced_ms;
+		atomic_fetch_add(&s->node->standby_points, 1);
+	}
+}
+
 static bool update_status(struct main_site *s)
 {
 	uint64_t asked_ns = clock_boot_ns();
@@ -68,6 +83,7 @@ static bool update_status(struct main_site *s)
 			site_end_sessions(s->node, s->asked_ns != 0 && !is_retired(s->status));
 		if (status->row != NULL && status->row->claimed)
 			s->has_served = true;
+		note_progress(s, status);
 		arena_reset(&s->arena);
 		s->status = arena_copy_message(&s->arena, &status->base);
 		s->asked_ns = asked_ns;
@@ -245,7 +261,7 @@ static uint64_t watch_site(void *data)
 	return REFRESH_MILLISECONDS;
 }
 
-struct main_site *main_site_new(const struct node *n, const struct config *c, struct metrics *m)
+struct main_site *main_site_new(struct node *n, const struct config *c, struct metrics *m)
 {
 	static const Tm__StandbyAnswer no_standby = TM__STANDBY_ANSWER__INIT;
 	struct main_site *s = g_new0(struct main_site, 1);

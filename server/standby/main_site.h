@@ -16,7 +16,7 @@ struct metrics;
 struct node;
 
 /* The arguments outlive the result. Thread: main, also for the next three functions. */
-struct main_site *main_site_new(const struct node *n, const struct config *c, struct metrics *m);
+struct main_site *main_site_new(struct node *n, const struct config *c, struct metrics *m);
 /* The loops run. Returns OK or ERR_IO. */
 int main_site_start(struct main_site *s);
 /* Call it before the loops end. Accepts NULL. */

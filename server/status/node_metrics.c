@@ -28,6 +28,7 @@ LOG_VALUE(writes, f.writes)
 LOG_VALUE(entries, f.entries)
 LOG_VALUE(bytes, f.bytes)
 LOG_VALUE(full_retries, f.full_retries)
+LOG_VALUE(disk_bytes, f.disk_bytes)
 
 static double log_full(void *data)
 {
@@ -243,6 +244,8 @@ static const struct row node_rows[] = {
 	{ METRIC_COUNTER, "tidemark_log_entries_total", "Log entries written, one per commit.",
 	  log_entries },
 	{ METRIC_COUNTER, "tidemark_log_bytes_total", "Bytes of log entries written.", log_bytes },
+	{ METRIC_GAUGE, "tidemark_log_retained_bytes",
+	  "Size of the log, including the files in bulk/ that it refers to.", log_disk_bytes },
 	{ METRIC_COUNTER, "tidemark_log_full_retries_total",
 	  "Log writes retried because the disk was full.", log_full_retries },
 	{ METRIC_GAUGE, "tidemark_log_full", "1 while the disk is full, otherwise 0.", log_full },

@@ -153,6 +153,8 @@ int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t
 int bulk_verify(struct bulk *b, const struct bulk_place *p);
 /* Returns true if the file existed and reached to the end of the place when it was last listed. */
 bool bulk_holds(struct bulk *b, const struct bulk_place *p);
+/* Returns the size of the file when it was last listed or written, or 0. */
+uint64_t bulk_listed_bytes(struct bulk *b, uint32_t file);
 /* Overwrites a damaged chunk with a copy that has its checksum, and syncs it. Returns
  * ERR_UNSUPPORTED unless this process has written the landing file and it is still there, because
  * only then is it certain that no other chunk is at that place. */

@@ -23,6 +23,7 @@
  *	S12 what is collected is looked at again when it goes               janitor.h
  *	S13 pending is bounded: evaluation waits                            flusher.h
  *	S16 flag changes are written late                                   flusher_due.c
+ *	S17 the log that is retained for others has a budget                log_budget.h
  *
  * DIR/node has format 1 on a standalone node and 2 on a cluster node. The --from of `tidemark node
  * init` converts the first into the second, and `tidemarkd --restored` converts a backup that has

@@ -273,8 +273,9 @@ static bool run_pass(struct eraser *e)
 	sweeper_note_erasure(e->sweeper, true);
 	log_info("erasure pass started", LOG_I64("oldest_deletion", e->state.running));
 	do {
-		step = erase_pass_step(e->pass, eraser_has_open_request(e) ||
-							has_used_quarters(e, e->state.running, 3));
+		e->is_urgent =
+			eraser_has_open_request(e) || has_used_quarters(e, e->state.running, 3);
+		step = erase_pass_step(e->pass, e->is_urgent);
 		written_bytes += step.written_bytes;
 		set_activity(e, step.activity, step.written_bytes);
 		if (step.outcome == PASS_ENDED) {
@@ -535,6 +536,11 @@ log_seq eraser_log_limit(const struct eraser *e, partition_id p)
 uint64_t eraser_log_releases(const struct eraser *e)
 {
 	return e == NULL ? 0 : sweeper_log_releases(e->sweeper);
+}
+
+bool eraser_is_urgent(const struct eraser *e)
+{
+	return e != NULL && e->is_urgent;
 }
 
 /* The lock is held. */

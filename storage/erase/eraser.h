@@ -86,6 +86,8 @@ void eraser_note_in_sync(struct eraser *e, partition_id p);
 bool eraser_awaits_replica(const struct eraser *e, partition_id p);
 /* Returns the last log entry that must no longer be retained for absent replicas, or 0. */
 log_seq eraser_log_limit(const struct eraser *e, partition_id p);
+/* Returns whether that limit also applies to the log that is retained for a standby. */
+bool eraser_is_urgent(const struct eraser *e);
 /* Implements sweeper_log_releases(). */
 uint64_t eraser_log_releases(const struct eraser *e);
 

@@ -48,6 +48,7 @@ struct eraser {
 	const char *activity;
 	const char *blocker; /* what the items in DIR/aside wait for; NULL: none blocks */
 	_Atomic bool is_stopping;
+	_Atomic bool is_urgent; /* the current or last pass */
 	_Atomic uint64_t collection_began_ms;
 
 	/* The thread's. */

@@ -18,15 +18,18 @@
 #include "storage/base/thread.h"
 #include "storage/kv/room.h"
 #include "storage/log/log_bodies.h"
+#include "storage/log/log_budget.h"
 #include "storage/log/log_bulk.h"
 #include "storage/log/log_hold.h"
 #include "storage/log/log_private.h"
+#include "storage/log/log_repair.h"
+#include "storage/log/log_sizes.h"
 #include "storage/log/marks.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-enum { HOMES_MAX = 64 };
+enum { HOMES_MAX = 64, REVIEW_MILLISECONDS = 1000 };
 
 /* What the newest batch, written or being written, makes of a partition's log. */
 struct track {
@@ -68,6 +71,32 @@ static int bounds_read_all(struct log *l)
 				     &l->tracks[i].bounds);
 	buf_free(&b);
 	return rc;
+}
+
+static int note_stored_row(void *data, struct span key, struct span value)
+{
+	struct log *l = data;
+	partition_id p;
+	log_seq seq;
+
+	if (log_key_entry_get(key, &p, &seq) && p.v < l->partitions) {
+		log_bulk_found(l->chunks, p, seq, value);
+		log_sizes_add(&l->sizes[p.v], seq, value.bytes);
+	}
+	return OK;
+}
+
+static int note_stored_rows(struct log *l)
+{
+	partition_id end = { (uint16_t)l->partitions };
+	struct key k[2];
+	int rc = kv_iterate(l->kv, NULL, KV_LOG,
+			    (struct kv_range){ log_key_version(&k[0], (partition_id){ 0 }),
+					       log_key_version(&k[1], end) },
+			    note_stored_row, l);
+
+	/* Without files, none depends on the unreadable rows. */
+	return rc == ERR_CORRUPT && bulk_bytes(l->bulk) == 0 ? OK : rc;
 }
 
 void log_bounds(const struct log *l, partition_id p, struct log_bounds *ret)
@@ -153,6 +182,7 @@ static void do_begin(struct log *l, const struct log_write *w)
 		     (log_seq){ b->last.seq.v + 1 });
 	put_base(l, w->partition, w->base);
 	log_bulk_drop(l->chunks, w->partition, (log_seq){ UINT64_MAX });
+	log_sizes_clear(&l->sizes[w->partition.v]);
 	b->base = w->base;
 	b->last = w->base;
 	l->tracks[w->partition.v].wanted_base = w->base;
@@ -168,6 +198,7 @@ static void do_cut(struct log *l, const struct log_write *w)
 	drop_entries(l, w->partition, (log_seq){ w->cut_to.seq.v + 1 },
 		     (log_seq){ b->last.seq.v + 1 });
 	b->last = w->cut_to;
+	log_sizes_cut(&l->sizes[w->partition.v], w->cut_to.seq);
 	log_bulk_cut(l->chunks, w->partition, w->cut_to.seq);
 	log_bulk_drop(l->chunks, w->partition, b->base.seq);
 	if (!w->keep_mark)
@@ -182,7 +213,8 @@ static void do_append(struct log *l, struct log_entry *e, bool keep_mark)
 	log_bulk_put(l->chunks, l->batch, e);
 	b->last = (struct log_pos){ e->seq, e->version };
 	count(&l->bytes, e->bytes);
-	log_hold_count(l->hold, e->bytes);
+	log_sizes_add(&l->sizes[e->partition.v], e->seq,
+		      e->bytes - (e->place.file == 0 ? 0 : e->place.bytes));
 	if (!keep_mark)
 		touch(l, e->partition);
 }
@@ -200,9 +232,12 @@ static void do_truncate(struct log *l, partition_id p, struct log_pos wanted, bo
 	if (to.seq.v <= b->base.seq.v || to.seq.v > b->last.seq.v ||
 	    to.seq.v > atomic_load(&l->pins[p.v]))
 		return;
+	if (to.version == 0 && log_stored_version(l, p, to.seq, &to.version) < 0)
+		return;
 	drop_entries(l, p, (log_seq){ b->base.seq.v + 1 }, (log_seq){ to.seq.v + 1 });
 	put_base(l, p, to);
 	log_bulk_drop(l->chunks, p, to.seq);
+	log_sizes_truncate(&l->sizes[p.v], to.seq);
 	b->base = to;
 }
 
@@ -509,18 +544,25 @@ static void sync_marks_if_due(struct log *l)
 		atomic_store(&l->error, ERR_IO);
 }
 
-/* Returns how long the writer may sleep if no write arrives; -1: without end. */
+/* A batch that waits for space has changed the bounds, but is not in log/ yet. */
+static void review_if_due(struct log *l)
+{
+	uint64_t now = clock_boot_ms();
+
+	if (l->held.count > 0 || now - l->reviewed_ms < REVIEW_MILLISECONDS)
+		return;
+	l->reviewed_ms = now;
+	log_budget_review(l, log_budget_bounds(l));
+}
+
+/* Returns how long the writer may sleep if no write arrives. */
 static int64_t idle_ms(const struct log *l)
 {
 	int64_t run_ms = log_bodies_due_in_ms(l->bodies, clock_boot_ms());
 
 	if (run_ms >= 0)
 		return run_ms;
-	if (l->commits_due_ms != 0)
-		return COMMIT_MILLISECONDS;
-	return l->marks_dirty || room_is_scarce(l->room) || !log_bodies_is_empty(l->bodies)
-		       ? MARKS_SYNC_MILLISECONDS
-		       : -1;
+	return l->commits_due_ms != 0 ? COMMIT_MILLISECONDS : MARKS_SYNC_MILLISECONDS;
 }
 
 /* A write that arrives after a pause does not wait for others. */
@@ -558,6 +600,7 @@ static void *writer_run(void *data)
 			wait_for_writes(l);
 		log_step(l);
 		sync_marks_if_due(l);
+		review_if_due(l);
 	}
 	log_sync_marks(l);
 	return NULL;
@@ -592,13 +635,17 @@ int log_open(struct kv *kv, struct marks *marks, struct bulk *b, unsigned partit
 	l->tracks = mem_zalloc(partitions, sizeof(l->tracks[0]));
 	l->touched = mem_zalloc(partitions, sizeof(l->touched[0]));
 	l->pins = mem_zalloc(partitions, sizeof(l->pins[0]));
+	l->sizes = mem_zalloc(partitions, sizeof(l->sizes[0]));
+	l->excess = mem_zalloc(partitions, sizeof(l->excess[0]));
+	atomic_init(&l->budget_percent, 100);
 	for (unsigned i = 0; i < partitions; i++)
 		atomic_init(&l->pins[i], UINT64_MAX);
 	inbox_init(&l->inbox, INBOX_MAX_MESSAGES, l, NULL, NULL);
 	l->batch = kv_batch_new(kv);
-	int rc = log_bulk_open(kv, b, partitions, &l->chunks);
-
+	l->chunks = log_bulk_new(b, partitions);
 	l->bodies = log_bodies_new(l->chunks, partitions);
+	int rc = b == NULL ? OK : note_stored_rows(l);
+
 	if (rc == OK)
 		rc = bounds_read_all(l);
 	if (rc == OK)
@@ -626,6 +673,10 @@ void log_close(struct log **ret)
 	log_bodies_free(&l->bodies);
 	log_bulk_close(&l->chunks);
 	log_hold_free(&l->hold);
+	for (unsigned i = 0; i < l->partitions; i++)
+		log_sizes_clear(&l->sizes[i]);
+	free(l->sizes);
+	free((void *)(uintptr_t)l->excess);
 	free(l->tracks);
 	free(l->touched);
 	free((void *)(uintptr_t)l->pins);
@@ -697,6 +748,7 @@ void log_figures(const struct log *l, struct log_figures *ret)
 		.entries = counted(&l->entries),
 		.bytes = counted(&l->bytes),
 		.full_retries = counted(&l->full_retries),
+		.disk_bytes = counted(&l->disk_bytes),
 	};
 }
 

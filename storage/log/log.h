@@ -76,7 +76,7 @@ struct log_write {
 	size_t count;
 	bool is_saturated; /* the sender's loop has many ops in flight (log_pace.h) */
 	bool truncate;     /* drop the entries up to truncate_to, which is durable in state/ */
-	struct log_pos truncate_to;
+	struct log_pos truncate_to; /* with the version 0, the log looks that up */
 	bool ignore_hold;           /* truncate even the entries that the next backup wants */
 	bool rewrite_bounds;        /* write the rows with the log's bounds again (log_repair.h) */
 	bool resume_truncations;    /* of all partitions, as far as log_hold.h has delayed them */
@@ -165,6 +165,7 @@ struct log_figures {
 	uint64_t entries;
 	uint64_t bytes;
 	uint64_t full_retries;
+	uint64_t disk_bytes; /* as log_budget.h counts them */
 };
 void log_figures(const struct log *l, struct log_figures *ret);
 

@@ -1,8 +1,8 @@
 #include "storage/log/log_bulk.h"
 
+#include "storage/base/bisect.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/kv/keys.h"
 #include "storage/log/log_row.h"
 
 #include <assert.h>
@@ -19,16 +19,65 @@ struct needs {
 	size_t count;
 };
 
+struct needed_file {
+	uint32_t number;
+	uint32_t needs; /* above 0 */
+};
+
 struct log_bulk {
 	struct bulk *bulk; /* may be NULL */
 	unsigned partitions;
 	struct needs *needs;
+	struct needed_file *files; /* ascending */
+	size_t file_count;
 	bool changed;         /* and not said yet */
 	uint32_t placed_file; /* it has chunks that no row names yet; 0: none has */
 	struct buf memory;
 };
 
 /* ---- which files are needed ---- */
+
+/* Returns where the file is in `files`, or would be. */
+static size_t index_of_file(const struct log_bulk *lb, uint32_t file)
+{
+	struct bisect b = bisect_all(lb->file_count);
+
+	while (bisect_next(&b))
+		bisect_go(&b, lb->files[b.at].number < file);
+	return b.lo;
+}
+
+static bool is_file_needed(const struct log_bulk *lb, uint32_t file)
+{
+	size_t i = index_of_file(lb, file);
+
+	return i < lb->file_count && lb->files[i].number == file;
+}
+
+static void ref_file(struct log_bulk *lb, uint32_t file)
+{
+	size_t i = index_of_file(lb, file);
+
+	if (!is_file_needed(lb, file)) {
+		lb->files = mem_resize(lb->files, lb->file_count + 1, sizeof(lb->files[0]));
+		memmove(lb->files + i + 1, lb->files + i,
+			(lb->file_count++ - i) * sizeof(lb->files[0]));
+		lb->files[i] = (struct needed_file){ file, 0 };
+		bulk_log_needs_also(lb->bulk, file);
+	}
+	lb->files[i].needs++;
+}
+
+static void unref_file(struct log_bulk *lb, uint32_t file)
+{
+	size_t i = index_of_file(lb, file);
+
+	assert(is_file_needed(lb, file));
+	if (--lb->files[i].needs > 0)
+		return;
+	memmove(lb->files + i, lb->files + i + 1, (--lb->file_count - i) * sizeof(lb->files[0]));
+	lb->changed = true;
+}
 
 static void need_add(struct log_bulk *lb, partition_id p, log_seq seq, uint32_t file)
 {
@@ -37,7 +86,7 @@ static void need_add(struct log_bulk *lb, partition_id p, log_seq seq, uint32_t 
 	if (n->count == 0 || n->at[n->count - 1].file != file) {
 		n->at = mem_resize(n->at, n->count + 1, sizeof(n->at[0]));
 		n->at[n->count++].file = file;
-		bulk_log_needs_also(lb->bulk, file);
+		ref_file(lb, file);
 	}
 	n->at[n->count - 1].last = seq.v;
 }
@@ -56,73 +105,93 @@ void log_bulk_drop(struct log_bulk *lb, partition_id p, log_seq up_to)
 	size_t gone = 0;
 
 	while (gone < n->count && n->at[gone].last <= up_to.v)
-		gone++;
+		unref_file(lb, n->at[gone++].file);
 	n->count -= gone;
 	if (gone > 0 && n->count > 0)
 		memmove(n->at, n->at + gone, n->count * sizeof(n->at[0]));
-	lb->changed = lb->changed || gone > 0;
 }
 
 void log_bulk_written(struct log_bulk *lb)
 {
-	uint32_t *files = NULL;
 	size_t count = 0;
 
 	if (!lb->changed)
 		return;
 	lb->changed = false;
-	for (unsigned i = 0; i < lb->partitions; i++)
-		count += lb->needs[i].count;
-	files = mem_alloc((count + 1) * sizeof(*files));
-	count = 0;
+	uint32_t *files = mem_alloc((lb->file_count + 1) * sizeof(*files));
+
 	if (lb->placed_file != 0)
 		files[count++] = lb->placed_file;
-	for (unsigned i = 0; i < lb->partitions; i++)
-		for (size_t k = 0; k < lb->needs[i].count; k++)
-			files[count++] = lb->needs[i].at[k].file;
+	for (size_t i = 0; i < lb->file_count; i++)
+		files[count++] = lb->files[i].number;
 	bulk_log_needs(lb->bulk, files, count);
 	free(files);
 }
 
-/* ---- life ---- */
+/* ---- what they cost ---- */
 
-static int found_row(void *data, struct span key, struct span value)
+uint32_t log_bulk_file_after(const struct log_bulk *lb, partition_id p, log_seq seq)
 {
-	struct log_bulk *lb = data;
-	struct bulk_place place;
-	partition_id p;
-	log_seq seq;
+	const struct needs *n = &lb->needs[p.v];
+	struct bisect b = bisect_all(n->count);
 
-	if (log_key_entry_get(key, &p, &seq) && p.v < lb->partitions &&
-	    log_row_place(value, &place)) {
-		bulk_reserve(lb->bulk, place.file); /* BU3 */
-		need_add(lb, p, seq, place.file);
-	}
-	return OK;
+	while (bisect_next(&b))
+		bisect_go(&b, n->at[b.at].last <= seq.v);
+	return b.lo == n->count ? UINT32_MAX : n->at[b.lo].file;
 }
 
-int log_bulk_open(struct kv *log, struct bulk *b, unsigned partitions, struct log_bulk **ret)
+log_seq log_bulk_last_in(const struct log_bulk *lb, partition_id p, uint32_t file)
+{
+	const struct needs *n = &lb->needs[p.v];
+	log_seq last = { 0 };
+
+	for (size_t i = 0; i < n->count && n->at[i].file <= file; i++)
+		last.v = n->at[i].last;
+	return last;
+}
+
+uint64_t log_bulk_bytes_from(const struct log_bulk *lb, uint32_t file)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = index_of_file(lb, file); i < lb->file_count; i++)
+		bytes += bulk_listed_bytes(lb->bulk, lb->files[i].number);
+	return bytes;
+}
+
+uint32_t log_bulk_excess_file(const struct log_bulk *lb, uint64_t bytes)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = lb->file_count; i > 0; i--) {
+		sum += bulk_listed_bytes(lb->bulk, lb->files[i - 1].number);
+		if (sum > bytes && i < lb->file_count)
+			return lb->files[i - 1].number;
+	}
+	return 0;
+}
+
+/* ---- life ---- */
+
+struct log_bulk *log_bulk_new(struct bulk *b, unsigned partitions)
 {
 	struct log_bulk *lb = mem_zalloc(1, sizeof(*lb));
-	partition_id end = { (uint16_t)partitions };
-	struct key k[2];
-	int rc = OK;
 
 	lb->bulk = b;
 	lb->partitions = partitions;
 	lb->needs = mem_zalloc(partitions, sizeof(lb->needs[0]));
-	if (b != NULL)
-		rc = kv_iterate(log, NULL, KV_LOG,
-				(struct kv_range){ log_key_version(&k[0], (partition_id){ 0 }),
-						   log_key_version(&k[1], end) },
-				found_row, lb);
-	if (rc == ERR_CORRUPT && bulk_bytes(b) == 0)
-		rc = OK; /* no file depends on the unreadable rows */
-	if (rc == OK)
-		*ret = lb;
-	else
-		log_bulk_close(&lb);
-	return rc;
+	return lb;
+}
+
+void log_bulk_found(struct log_bulk *lb, partition_id p, log_seq seq, struct span row)
+{
+	struct bulk_place place;
+
+	assert(lb->bulk != NULL && p.v < lb->partitions);
+	if (log_row_place(row, &place)) {
+		bulk_reserve(lb->bulk, place.file); /* BU3 */
+		need_add(lb, p, seq, place.file);
+	}
 }
 
 void log_bulk_close(struct log_bulk **ret)
@@ -135,6 +204,7 @@ void log_bulk_close(struct log_bulk **ret)
 		free(lb->needs[i].at);
 	buf_free(&lb->memory);
 	free(lb->needs);
+	free(lb->files);
 	free(lb);
 	*ret = NULL;
 }
@@ -158,7 +228,7 @@ void log_bulk_place(struct log_bulk *lb, struct log_entry *e)
 	atomic_store_explicit(&e->placed, false, memory_order_relaxed);
 	e->place = bulk_add(lb->bulk, chunk, e->has_sum ? e->sum : bulk_sum(chunk));
 	assert(lb->placed_file == 0 || lb->placed_file == e->place.file);
-	if (lb->placed_file == 0)
+	if (lb->placed_file == 0 && !is_file_needed(lb, e->place.file))
 		bulk_log_needs_also(lb->bulk, e->place.file);
 	lb->placed_file = e->place.file;
 }

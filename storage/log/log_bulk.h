@@ -11,9 +11,10 @@
 
 struct log_bulk; /* opaque */
 
-/* Reads which files the log refers to. `log` and `b` (may be NULL: chunks stand in log/) are the
- * caller's. On 0 *ret owns it. */
-int log_bulk_open(struct kv *log, struct bulk *b, unsigned partitions, struct log_bulk **ret);
+/* `b` is the caller's; with NULL, chunks are stored in log/. Never NULL. */
+struct log_bulk *log_bulk_new(struct bulk *b, unsigned partitions);
+/* Takes note of a row that the log had at the start. Call it in the order of the entries. */
+void log_bulk_found(struct log_bulk *lb, partition_id p, log_seq seq, struct span row);
 void log_bulk_close(struct log_bulk **lb); /* accepts NULL, leaves NULL */
 
 /* Returns true if the entry has a chunk that belongs in bulk/. */
@@ -30,5 +31,17 @@ void log_bulk_drop(struct log_bulk *lb, partition_id p, log_seq up_to);
 void log_bulk_cut(struct log_bulk *lb, partition_id p, log_seq last);
 /* The batch is on the disk. */
 void log_bulk_written(struct log_bulk *lb);
+
+/* ---- for log_budget.h ---- */
+
+/* Returns the oldest file that the entries after `seq` need, or UINT32_MAX. */
+uint32_t log_bulk_file_after(const struct log_bulk *lb, partition_id p, log_seq seq);
+/* Returns the last entry that needs one of the files up to this one, or 0. */
+log_seq log_bulk_last_in(const struct log_bulk *lb, partition_id p, uint32_t file);
+/* Returns the size of the needed files from this one on. */
+uint64_t log_bulk_bytes_from(const struct log_bulk *lb, uint32_t file);
+/* Returns the newest needed file that does not fit into `bytes` together with the later ones, or 0.
+ * The last file always fits, because it cannot be removed while it is written. */
+uint32_t log_bulk_excess_file(const struct log_bulk *lb, uint64_t bytes);
 
 #endif

@@ -13,7 +13,7 @@ struct log_hold {
 	pthread_mutex_t lock; /* of: */
 	bool holds;
 	struct log_pos *from;
-	uint64_t until_ms, bytes, entries;
+	uint64_t until_ms;
 };
 
 struct log_hold *log_hold_new(unsigned partitions)
@@ -44,8 +44,6 @@ void log_hold_set(struct log_hold *h, const struct log_pos *from)
 	memcpy(h->from, from, h->partitions * sizeof(from[0]));
 	h->holds = true;
 	h->until_ms = clock_boot_ms() + LOG_HOLD_MAX_SECONDS * UINT64_C(1000);
-	h->bytes = 0;
-	h->entries = 0;
 	(void)pthread_mutex_unlock(&h->lock);
 }
 
@@ -66,20 +64,18 @@ bool log_hold_get(struct log_hold *h, struct log_pos *ret)
 	return holds;
 }
 
-void log_hold_count(struct log_hold *h, size_t bytes)
+void log_hold_release_at(struct log_hold *h, const struct log_pos *from)
 {
 	(void)pthread_mutex_lock(&h->lock);
-	h->bytes += bytes;
-	h->entries++;
+	if (memcmp(h->from, from, h->partitions * sizeof(from[0])) == 0)
+		h->holds = false;
 	(void)pthread_mutex_unlock(&h->lock);
 }
 
 /* Under the lock. What was let go of once is a gap: it is over until the next copy. */
 static bool still_holds(struct log_hold *h, const struct room *r)
 {
-	h->holds = h->holds && h->bytes <= LOG_HOLD_MAX_BYTES &&
-		   h->entries <= LOG_HOLD_MAX_ENTRIES && clock_boot_ms() <= h->until_ms &&
-		   !room_is_short(r);
+	h->holds = h->holds && clock_boot_ms() <= h->until_ms && !room_is_short(r);
 	return h->holds;
 }
 

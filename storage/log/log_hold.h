@@ -2,8 +2,8 @@
  * since the last copy of the data directory, for the next one (storage/backup/data_copy.h). A
  * truncation goes so far only; the next one takes the rest.
  *
- * They are bounded: with more than LOG_HOLD_MAX_BYTES or LOG_HOLD_MAX_ENTRIES, after
- * LOG_HOLD_MAX_SECONDS without another copy, or when the disk is short, nothing is held any more.
+ * Nothing is held any more after LOG_HOLD_MAX_SECONDS without another copy, when the disk is short,
+ * or when the entries exceed the bounds of log_budget.h.
  *
  * Thread: any. */
 #ifndef STORAGE_LOG_LOG_HOLD_H
@@ -12,8 +12,7 @@
 #include "storage/log/log.h"
 
 enum {
-	LOG_HOLD_MAX_BYTES = 512 * 1024 * 1024,
-	LOG_HOLD_MAX_ENTRIES = 1000 * 1000, /* each has its place in memory */
+	LOG_HOLD_MIN_BYTES = 512 * 1024 * 1024, /* of the disk, however little the budget is */
 	LOG_HOLD_MAX_SECONDS = 4 * 3600,
 };
 
@@ -32,8 +31,8 @@ bool log_hold_get(struct log_hold *h, struct log_pos *ret);
 
 /* ---- the log writer's ---- */
 
-/* One more entry of so many bytes. */
-void log_hold_count(struct log_hold *h, size_t bytes);
+/* Works like log_hold_release(), unless the hold has moved on from these positions. */
+void log_hold_release_at(struct log_hold *h, const struct log_pos *from);
 /* How far it may be truncated instead of `to`. */
 struct log_pos log_hold_limit(struct log_hold *h, partition_id p, struct log_pos to,
 			      const struct room *r);

@@ -1,4 +1,4 @@
-/* log_private.h: the inside of log.h; for log.c and log_read.c alone. */
+/* log_private.h: the inside of log.h; for the files of this folder alone. */
 #ifndef STORAGE_LOG_LOG_PRIVATE_H
 #define STORAGE_LOG_LOG_PRIVATE_H
 
@@ -34,8 +34,15 @@ struct log {
 	uint32_t renew_last;
 	_Atomic int repair_result;
 
+	/* Of log_budget.h. */
+	_Atomic unsigned budget_percent;
+	_Atomic uint64_t *excess; /* by partition */
+	_Atomic uint64_t disk_bytes;
+
 	/* The writer's only. */
 	struct track *tracks;
+	struct log_sizes *sizes; /* by partition */
+	uint64_t reviewed_ms;
 	struct kv_batch *batch;
 	struct log_bulk *chunks;
 	struct message_list held; /* in the batch, not posted back yet */

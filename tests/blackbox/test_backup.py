@@ -9,6 +9,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import tempfile
 import threading
 import time
 from types import SimpleNamespace
@@ -17,6 +18,7 @@ import pytest
 
 from lib import imapc, moves
 from lib.backups import Place, append, expunge, mails, next_second
+from lib.bitflips import random_mail
 from lib.imapc import Lit
 from lib.server import ROOT, Server, binary, with_hooks
 from lib.standbys import LISTEN
@@ -697,6 +699,44 @@ def test_any_moment_though_the_server_was_restarted(place, how):
     assert r["added"] == 2
     with place.client() as c:
         assert mails(c)[0].keys() == {"one", "two", "three"}
+
+
+@pytest.mark.slow
+def test_a_moment_between_backups_that_are_2_gb_apart():
+    """The mail of the moment is in neither backup, and only the log still needs its files."""
+    if shutil.disk_usage(tempfile.gettempdir()).free < 12 << 30:
+        pytest.skip("needs 12 GiB of free space")
+    place = Place(extra="retained-log: 50\nsearch: {index: false}\n", args=["--collect-after", "1"])
+    place.server.admin.add("ann", "secret")
+    filler = random_mail(random, 10_000_000)
+
+    def deliver_a_gigabyte():
+        with imapc.Client(place.server.host, place.server.ports["imap"]) as c:
+            c.login("ann", "secret")
+            for _ in range(100):
+                c.okay("APPEND INBOX ", Lit(b"X-Id: %x\r\n" % random.getrandbits(64) + filler,
+                                            plus=True))
+            expunge(c)
+    try:
+        place.ops("backup")
+        deliver_a_gigabyte()
+        with place.client() as c:
+            append(c, ["small"])
+            append(c, ["large"], size=30 * LARGE)
+            expected = mails(c)
+            moment = next_second()
+            expunge(c)
+        assert place.server.stop() == 0
+        place.server.start()
+        deliver_a_gigabyte()
+        wait_until(lambda: place.server.admin.metrics()["tidemark_log_retained_bytes"] > 2e9)
+        place.ops("backup")
+        wait_until(lambda: place.server.admin.metrics()["tidemark_log_retained_bytes"] < 1e6)
+        _, r = place.ops("restore", "joe", "--at", moment, "--into")
+        with place.client() as c:
+            assert r["added"] == 2 and mails(c) == expected
+    finally:
+        place.server.remove()
 
 
 @pytest.mark.slow

@@ -433,6 +433,74 @@ def test_a_backup_leaves_the_log_to_an_absent_standby(main, standby):
     assert "snapshot installed" not in "".join(standby.logs)
 
 
+def retained_bytes(site):
+    return site.admin.metrics()["tidemark_log_retained_bytes"]
+
+
+@pytest.mark.local_bodies("measures the log")
+def test_the_log_waits_for_the_standby_across_a_backup_and_a_restart(make_site):
+    main = make_site(partitions=64).start()  # so that a partition usually retains 4 MiB
+    add_users(main.admin, main.connect)
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    assert standby.stop() == 0
+    restart(main)
+    store(main, "ann", *[25000] * 300)
+    take_copy(main.admin)
+    let_time_pass(6, "the log of the last seconds is retained in any case")
+    restart(main)
+    standby.start().wait_synced()
+    assert "snapshot installed" not in "".join(standby.logs)
+    store(main, "ann", *[25000] * 200)
+    take_copy(main.admin)
+    wait_until(lambda: retained_bytes(main) < 5000000, step=0.2)
+
+
+@pytest.mark.local_bodies("measures the log")
+@pytest.mark.parametrize("size", [25000, pytest.param(LARGE, marks=pytest.mark.ci)])
+def test_only_the_partition_that_exceeds_the_budget_needs_a_snapshot(make_site, size):
+    if not with_hooks():
+        pytest.skip("the binary has no adjustable bounds")
+    budget = 2000000
+    main = make_site(partitions=16, env={
+        "TIDEMARK_RETAINED_LOG_BYTES": str(budget), "TIDEMARK_BULK_FILE_BYTES": "500000",
+        "TIDEMARK_UNFLUSHED_SECONDS": "1"}).start()
+    add_users(main.admin, main.connect)
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    assert standby.stop() == 0
+    for name in USERS:
+        store(main, name, SMALL)
+    store(main, "ann", *[size] * (2 * budget // size))
+    restart(main)
+    wait_until(lambda: 0 < retained_bytes(main) <= budget, step=0.2)
+    standby.start().wait_synced()
+    assert "".join(standby.logs).count("snapshot installed") == 1
+    expected = inboxes(main.connect)
+    take_over(standby, "switch")
+    assert inboxes(standby.connect) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.local_bodies("measures the log")
+def test_a_partition_that_needs_a_snapshot_anyway_retains_no_log(make_site):
+    if not with_hooks():
+        pytest.skip("the binary has no adjustable bounds")
+    main = make_site(partitions=512, env={"TIDEMARK_RETAINED_LOG_BYTES": "4000000",
+                                          "TIDEMARK_UNFLUSHED_SECONDS": "1"}).start()
+    add_users(main.admin, main.connect)
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    wait_until(lambda: main.status()["state"] == "following", step=0.2)
+    for _ in range(6):  # Each partition has now noticed the standby.
+        standby.wait_synced()
+    assert standby.stop() == 0
+    wait_until(lambda: main.status()["state"] == "disconnected", step=0.2)
+    store(main, "ann", *[25000] * 300)
+    wait_until(lambda: retained_bytes(main) > 3000000, step=0.1)
+    wait_until(lambda: retained_bytes(main) < 1500000, step=0.2)
+
+
 def test_an_erasure_waits_for_the_log_only_until_the_standby_has_it(make_site):
     def progress():
         return main.admin.checked("GET", path)

@@ -1,5 +1,6 @@
 """What an operator does to a cluster, while it is in use."""
 import os
+import random
 import shutil
 import signal
 import subprocess
@@ -9,10 +10,12 @@ import time
 import pytest
 
 from accidents import ETCD_RESET, wait_for_etcd_health
+from lib.bitflips import append_all, random_mail
 from lib.clusters import ROOT, Cluster, OpsError
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.returning_client import ReturningClient
+from lib.waiting import let_time_pass, wait_until
 from loads import Tally, subjects
 from tidemark import cluster_wait
 
@@ -86,6 +89,25 @@ def test_the_key_is_changed_under_load(cluster):
         said = cluster.admin(n).checked("GET", "/cluster")
         assert (said["key"], said["keys"]) == (before + 1, 1)
     cluster.wait_healthy()
+
+
+@pytest.mark.slow
+def test_more_log_is_retained_only_while_a_replica_is_absent(make_cluster):
+    def retained_bytes():
+        return cluster.admin(1).metrics()["tidemark_log_retained_bytes"]
+    cluster = make_cluster(partitions=32, env={  # A partition usually retains 8 MiB.
+        "TIDEMARK_UNFLUSHED_SECONDS": "1", "TIDEMARK_BULK_FILE_BYTES": "1000000"})
+    a = cluster.account(owner=1)
+    cluster.ops("stop", "--node", 3)
+    append_all(cluster.connect(1, a), [random_mail(random, 1000000) for _ in range(24)])
+    for node in 1, 2:
+        wait_until(lambda: cluster.admin(node).metrics()["tidemark_log_unflushed_bytes"] < 10000)
+    let_time_pass(2, "a partition truncates its log several times a second")
+    assert retained_bytes() > 20000000
+    cluster.start(3)
+    cluster.wait_healthy()
+    assert "snapshot received" not in cluster.log(3)
+    wait_until(lambda: retained_bytes() < 12000000, step=0.2)
 
 
 @pytest.mark.ci

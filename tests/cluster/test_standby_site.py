@@ -94,6 +94,24 @@ def test_an_erasure_with_a_standby_stays_done_after_a_failover(sites):
 
 
 @pytest.mark.ci
+def test_a_node_without_leaders_learns_what_the_standby_has(make_cluster, monkeypatch):
+    """Otherwise its erasure would wait for the fixed retention."""
+    monkeypatch.setenv("NODE_OPTIONS", LISTEN)
+    cluster = make_cluster(partitions=1, env={"TIDEMARK_STANDBY_MILLISECONDS": "600000"})
+    link, standby = Link(lambda: standby_port(cluster.log(1).splitlines())), Site()
+    try:
+        standby.join(cluster.admin(1), [link]).start().wait_synced()
+        admin, joe = cluster.admin(1), cluster.account()
+        admin.delete(joe.name)
+        path = "/erasures/%d" % admin.checked("POST", "/accounts/%s/erase" % joe.name)["id"]
+        wait_until(lambda: admin.checked("GET", path)["done"], step=0.2)
+        assert standby.stop() == 0 and "snapshot installed" not in "".join(standby.logs)
+    finally:
+        standby.remove()
+        link.close()
+
+
+@pytest.mark.ci
 def test_a_node_without_leaders_prevents_a_promotion(sites):
     cluster, standby, _ = sites
     standby.start().wait_synced()

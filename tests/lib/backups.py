@@ -62,14 +62,12 @@ def rescue(server, *args, code=0):
     return done.stderr, json.loads(done.stdout or "null")
 
 
-def take_copy(admin: Admin) -> str:
-    """Does to a node what a backup does. Returns the backup at which the copy's changes begin."""
+def take_copy(admin: Admin) -> None:
+    """Does to a node what a backup does, without reading the copy."""
     admin.checked("POST", "/copy")
     wait_until(lambda: admin.checked("GET", "/copy")["state"] == "ready")
-    after: str = admin.checked("GET", "/copy").get("after") or ""
     admin.checked("PUT", "/copy", {"taken": "test"})
     admin.checked("DELETE", "/copy")
-    return after
 
 
 def append(c, names, folder="INBOX", flags="", size=0):

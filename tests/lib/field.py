@@ -48,6 +48,7 @@ class Field(Cluster):
         super().__init__(nodes, etcd=3, partitions=PARTITIONS, net=self.net,
                          args="--collect-after 240",
                          options=["snapshot-bandwidth: 2M"],
+                         env={"TIDEMARK_ABSENT_REPLICA_SECONDS": "0"},  # for JoinBySnapshot
                          program=os.path.join(clusters.HERE, "jumpy_tidemarkd"))
 
     def may_grow(self, by):

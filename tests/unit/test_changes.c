@@ -169,7 +169,7 @@ START_TEST(the_log_is_kept_for_the_next_copy)
 	ck_assert_uint_eq(bounds_of(db, 1).base.seq.v, 10);
 	ck_assert_int_eq(changes_write(db, from, to, path), ERR_NOT_FOUND);
 	ck_assert_int_ne(access(path, F_OK), 0);
-	log_hold_count(h, LOG_HOLD_MAX_BYTES + 1); /* nobody comes, and it is too much */
+	log_hold_release(h);
 	truncate_to(db, 2, 3);
 	ck_assert_uint_eq(bounds_of(db, 2).base.seq.v, 3);
 	ck_assert(!log_hold_get(h, from));

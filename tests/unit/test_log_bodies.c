@@ -35,7 +35,7 @@ static void world_open(struct world *w)
 	w->bulk = bulk_make(&w->dir);
 	w->kv = kv_make(&w->dir, true);
 	w->batch = kv_batch_new(w->kv);
-	ck_assert_int_eq(log_bulk_open(w->kv, w->bulk, PARTITIONS, &w->chunks), OK);
+	w->chunks = log_bulk_new(w->bulk, PARTITIONS);
 	w->bodies = log_bodies_new(w->chunks, PARTITIONS);
 	maker_init(&w->maker);
 }

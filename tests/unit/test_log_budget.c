@@ -1,0 +1,227 @@
+/* What the log costs, and which entries exceed its budget. */
+#include "tests/unit/storage_fixture.h"
+#include "tests/unit/storage_records.h"
+
+#include "storage/base/limits.h"
+#include "storage/log/log_budget.h"
+#include "storage/log/log_hold.h"
+#include "storage/log/log_sizes.h"
+#include "storage/log/marks.h"
+
+enum { PARTITIONS = 3, VERSION = 7 };
+enum { IN_ROW = 20000, IN_FILE = MESSAGE_CHUNK_BYTES }; /* bytes of a chunk */
+
+static const struct log_cost plenty = { UINT64_MAX, LOG_BUDGET_ROW_BYTES, LOG_BUDGET_ENTRIES };
+
+struct node {
+	struct fixture_dir dir;
+	struct bulk *bulk;
+	struct kv *kv;
+	struct marks *marks;
+	struct log *log;
+};
+
+static void node_open(struct node *n)
+{
+	char path[128];
+
+	n->bulk = bulk_make(&n->dir);
+	(void)snprintf(path, sizeof(path), "%s/marks", n->dir.path);
+	n->kv = kv_make(&n->dir, true);
+	ck_assert_int_eq(marks_open(path, PARTITIONS, &n->marks), OK);
+	ck_assert_int_eq(log_open(n->kv, n->marks, n->bulk, PARTITIONS, &n->log), OK);
+}
+
+static void node_close(struct node *n)
+{
+	log_close(&n->log);
+	marks_close(&n->marks);
+	kv_close(&n->kv);
+	bulk_close(&n->bulk);
+}
+
+static void ignore_result(struct log_write *w, void *receiver)
+{
+	(void)w;
+	(void)receiver;
+}
+
+static void write_now(struct node *n, struct log_write w)
+{
+	w.done = ignore_result;
+	log_submit(n->log, &w);
+	ck_assert_int_eq(log_step(n->log), OK);
+	ck_assert_int_eq(w.result, OK);
+}
+
+static struct log_bounds bounds_of(const struct node *n, uint16_t p)
+{
+	struct log_bounds b;
+
+	log_bounds(n->log, (partition_id){ p }, &b);
+	return b;
+}
+
+static void append_chunks(struct node *n, uint16_t p, unsigned count, size_t bytes)
+{
+	struct entry_maker m;
+
+	maker_init(&m);
+	for (uint32_t i = 0; i < count; i++) {
+		maker_begin(&m, 1700000000);
+		put_chunk(&m, (guid){ .b = { 1 } }, i, bytes, 1700000000);
+		struct log_entry *e = maker_end(&m);
+
+		e->partition.v = p;
+		e->seq.v = bounds_of(n, p).last.seq.v + 1;
+		e->version = VERSION;
+		write_now(n, (struct log_write){ .partition = { p }, .entries = &e, .count = 1 });
+		log_entry_unref(&e);
+	}
+	arena_free(&m.a);
+}
+
+/* It leaves the version to the log. */
+static void truncate_to(struct node *n, uint16_t p, uint64_t seq)
+{
+	write_now(n, (struct log_write){
+			     .partition = { p }, .truncate = true, .truncate_to.seq.v = seq });
+}
+
+static void assert_excess(struct node *n, struct log_cost bounds, const uint64_t *expected)
+{
+	log_budget_review(n->log, bounds);
+	for (partition_id p = { 0 }; p.v < PARTITIONS; p.v++)
+		ck_assert_uint_eq(log_budget_excess(n->log, p).v, expected[p.v]);
+}
+
+static uint64_t disk_bytes(struct node *n)
+{
+	struct log_figures f;
+
+	log_budget_review(n->log, plenty);
+	log_figures(n->log, &f);
+	return f.disk_bytes;
+}
+
+START_TEST(the_largest_partitions_lose_their_oldest_entries)
+{
+	struct node n = { .dir = dir_make() };
+	struct log_cost few_entries = plenty, few_rows = plenty, small_disk = plenty;
+
+	few_entries.entries = 12;
+	few_rows.row_bytes = small_disk.disk_bytes = 12 * IN_ROW + IN_ROW / 2;
+	node_open(&n);
+	append_chunks(&n, 0, 2, IN_ROW);
+	append_chunks(&n, 1, 20, IN_ROW);
+	append_chunks(&n, 2, 6, IN_ROW);
+	for (int start = 0; start < 2; start++) {
+		assert_excess(&n, plenty, (uint64_t[]){ 0, 0, 0 });
+		assert_excess(&n, few_entries, (uint64_t[]){ 0, 15, 1 });
+		assert_excess(&n, few_rows, (uint64_t[]){ 0, 15, 1 });
+		assert_excess(&n, small_disk, (uint64_t[]){ 0, 15, 1 });
+		node_close(&n);
+		node_open(&n);
+	}
+	truncate_to(&n, 1, 16);
+	ck_assert_uint_eq(bounds_of(&n, 1).base.version, VERSION);
+	assert_excess(&n, few_rows, (uint64_t[]){ 0, 0, 0 });
+	write_now(&n, (struct log_write){
+			      .partition = { 2 }, .cut = true, .cut_to = { { 1 }, VERSION } });
+	write_now(&n, (struct log_write){ .partition = { 1 }, .begin = true });
+	ck_assert_uint_eq(disk_bytes(&n) / IN_ROW, 3);
+	node_close(&n);
+	dir_remove(&n.dir);
+}
+END_TEST
+
+START_TEST(one_chunk_costs_its_whole_file)
+{
+	struct node n = { .dir = dir_make() };
+	struct log_cost bounds = plenty;
+
+	node_open(&n);
+	append_chunks(&n, 2, 1, IN_ROW);
+	for (uint32_t file = 1; file <= 3; file++) {
+		append_chunks(&n, 0, 1, IN_FILE);
+		append_chunks(&n, 1, 9, IN_FILE);
+		bulk_end_file(n.bulk, file);
+	}
+	truncate_to(&n, 1, 27);
+	for (int start = 0; start < 2; start++) {
+		ck_assert_uint_eq(disk_bytes(&n) / IN_FILE, 30);
+		bounds.disk_bytes = UINT64_C(25) * IN_FILE;
+		assert_excess(&n, bounds, (uint64_t[]){ 1, 0, 0 });
+		bounds.disk_bytes = UINT64_C(5) * IN_FILE; /* the last file always fits */
+		assert_excess(&n, bounds, (uint64_t[]){ 2, 0, 0 });
+		node_close(&n);
+		node_open(&n);
+	}
+	truncate_to(&n, 0, 2);
+	ck_assert_uint_eq(disk_bytes(&n) / IN_FILE, 10);
+	ck_assert(bulk_is_settled(n.bulk, 2) && !bulk_is_settled(n.bulk, 3));
+	node_close(&n);
+	dir_remove(&n.dir);
+}
+END_TEST
+
+START_TEST(a_hold_is_measured_by_itself)
+{
+	struct node n = { .dir = dir_make() };
+	struct log_pos from[PARTITIONS] = { [1] = { { 10 }, VERSION } };
+	struct log_cost bounds = plenty;
+
+	node_open(&n);
+	log_hold_set(log_hold_of(n.log), from);
+	append_chunks(&n, 1, 15, IN_ROW);
+	bounds.disk_bytes = 1; /* LOG_HOLD_MIN_BYTES applies */
+	bounds.entries = 5;
+	log_budget_review(n.log, bounds);
+	truncate_to(&n, 1, 15);
+	ck_assert_uint_eq(bounds_of(&n, 1).base.seq.v, 10);
+	bounds.entries = 4;
+	log_budget_review(n.log, bounds);
+	ck_assert(!log_hold_get(log_hold_of(n.log), from));
+	ck_assert_int_eq(log_step(n.log), OK);
+	ck_assert_uint_eq(bounds_of(&n, 1).base.seq.v, 15);
+	node_close(&n);
+	dir_remove(&n.dir);
+}
+END_TEST
+
+START_TEST(small_entries_share_a_step)
+{
+	struct log_sizes s = { 0 };
+
+	for (log_seq seq = { 1 }; seq.v <= 10000; seq.v++)
+		log_sizes_add(&s, seq, 100);
+	uint64_t total = log_sizes_after(&s, (log_seq){ 0 });
+	log_seq excess = log_sizes_excess(&s, total / 4);
+
+	ck_assert_uint_le(s.count, total / LOG_SIZES_STEP_BYTES + 1);
+	ck_assert(excess.v >= 7500 && excess.v < 7500 + LOG_SIZES_STEP_BYTES / 100);
+	log_sizes_truncate(&s, excess);
+	ck_assert_uint_eq(log_sizes_excess(&s, total / 4).v, 0);
+	log_sizes_clear(&s);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("log_budget");
+	TCase *t = tcase_create("log_budget");
+
+	tcase_set_timeout(t, 120);
+	tcase_add_test(t, the_largest_partitions_lose_their_oldest_entries);
+	tcase_add_test(t, one_chunk_costs_its_whole_file);
+	tcase_add_test(t, a_hold_is_measured_by_itself);
+	tcase_add_test(t, small_entries_share_a_step);
+	suite_add_tcase(s, t);
+	SRunner *r = srunner_create(s);
+
+	srunner_run_all(r, CK_ENV);
+	int failed = srunner_ntests_failed(r);
+
+	srunner_free(r);
+	return failed == 0 ? 0 : 1;
+}
