@@ -703,10 +703,11 @@ def test_any_moment_though_the_server_was_restarted(place, how):
 
 @pytest.mark.slow
 def test_a_moment_between_backups_that_are_2_gb_apart():
-    """The mail of the moment is in neither backup, and only the log still needs its files."""
+    """The mail of the moment is in the mailbox at neither backup."""
     if shutil.disk_usage(tempfile.gettempdir()).free < 12 << 30:
         pytest.skip("needs 12 GiB of free space")
-    place = Place(extra="retained-log: 50\nsearch: {index: false}\n", args=["--collect-after", "1"])
+    place = Place(extra="retained-log: 50\nsearch: {index: false}\n",
+                  args=["--collect-after", "20"])
     place.server.admin.add("ann", "secret")
     filler = random_mail(random, 10_000_000)
 

@@ -437,6 +437,7 @@ def retained_bytes(site):
     return site.admin.metrics()["tidemark_log_retained_bytes"]
 
 
+@pytest.mark.thorough
 @pytest.mark.local_bodies("measures the log")
 def test_the_log_waits_for_the_standby_across_a_backup_and_a_restart(make_site):
     main = make_site(partitions=64).start()  # so that a partition usually retains 4 MiB
