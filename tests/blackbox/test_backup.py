@@ -26,9 +26,7 @@ from lib.traces import trace
 from lib.variants import slow
 from lib.waiting import let_time_pass, wait_until
 from tidemark.backup import words
-from tidemark.backup.audit import Audit, save_audit
 from tidemark.backup.back import Known, known
-from tidemark.backup.everything import Merging, Part
 from tidemark.backup.identity import Identity
 from tidemark.backup.node import alone, wait_for_copy
 from tidemark.backup.pace import Done, Pace
@@ -1336,21 +1334,3 @@ def test_a_directory_in_use_is_no_copy():
         server.stop()
     finally:
         server.remove()
-
-
-@pytest.mark.parametrize("missing, outdated, problem", [
-    ([0], [], ""), ([1], [], "only on these nodes"), ([1, 0], [], "only on these nodes"),
-    ([0], [3], "lacked acknowledged changes in 1 of 8")])
-def test_only_a_current_backup_of_all_partitions_needs_no_other_node(missing, outdated, problem,
-                                                                     tmp_path):
-    """`missing` has the number of partitions that each node's backup lacks, the newest first."""
-    nodes = b"copies 3\n" + b"".join(b'%d {"state":"member"}\n' % n for n in range(1, 6))
-    share = SimpleNamespace(read=lambda content: [content], audits=tmp_path,
-                            audit_path=lambda at: str(tmp_path / "audit"))
-    lacking = [{"partition": p, "outdated": True} for p in outdated]
-    save_audit(share, 0, Audit("", [], lacking, True))
-    parts = [Part(share, SimpleNamespace(node=node, missing=count, time=0, partitions=8,
-                                         files={"nodes": nodes}))
-             for node, count in enumerate(missing, 1)]
-    found = Merging("", 0, "", None).problems(parts)
-    assert len(found) == bool(problem) and problem in "".join(found)

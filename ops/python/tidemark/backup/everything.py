@@ -22,6 +22,7 @@ from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
+from tidemark.backup.coverage import SUBSTITUTE_SECONDS, covered_by, lacking_in, substitutes_for
 from tidemark.backup.positions import may_have_been_cut_off
 from tidemark.backup.private_server import configured, die_with_parent, offline
 from tidemark.backup.saved import settings_in
@@ -36,6 +37,7 @@ from tidemark.progress import Progress
 USER = "tidemark"  # the server's, where it is installed
 MARGIN = 1 << 20   # how far the server passes over UIDVALIDITYs after a restore (LOSS_MARGIN)
 COPIES = 3         # of each partition, if the cluster did not say
+PARTITIONS_SHOWN = 10
 SITE_RETIRED = 2   # SitePhase in proto/row.proto
 
 
@@ -72,6 +74,7 @@ class Part:
     """What one node had."""
     share: Share
     run: Run
+    is_substitute: bool = False  # for the partitions that the node's later run lacks
 
     @property
     def size(self) -> int:
@@ -92,15 +95,44 @@ def known_nodes(part: Part) -> tuple[int, dict[int, str]]:
     return copies, nodes
 
 
-def unseen(parts: list[Part]) -> str:
-    """Nodes of which there is no backup, if they are so many that nobody else may have had what
-    they had."""
+def suppliers_of(parts: list[Part]) -> tuple[list[Part], set[int]]:
+    """Returns the parts that have the newest current replica of some partition, and the partitions
+    of which none is known to have one."""
+    wanted, suppliers = set(range(parts[0].run.partitions)), []
+    for part in sorted(parts, key=lambda part: -part.run.time):
+        if some := covered_by(part.share, part.run.time, wanted):
+            suppliers.append(part)
+            wanted -= some
+    return suppliers, wanted
+
+
+def gap_in(parts: list[Part]) -> str:
+    """Describes what these backups may lack, or returns an empty string. While a node's backups
+    are absent, an old backup is no substitute for them."""
+    newest = parts[0].run
     copies, nodes = known_nodes(parts[0])
     away = nodes.keys() - {part.run.node for part in parts}
-    if len(away) < copies:
+    if away:
+        parts = [part for part in parts if part.run.time >= newest.time - SUBSTITUTE_SECONDS]
+    _, uncovered = suppliers_of(parts)
+    if not uncovered:
         return ""
-    return ", ".join("%d%s" % (node, " (%s)" % nodes[node] if nodes[node] else "")
-                     for node in sorted(away))
+    names = ", ".join("%d%s" % (node, " (%s)" % nodes[node] if nodes[node] else "")
+                      for node in sorted(away))
+    where = "may exist only in the missing backups of these nodes: " + names
+    if all(lacking_in(part.share, part.run.time) is not None for part in parts):
+        return "the accounts in %d of %d partitions (%s) %s" % (
+            len(uncovered), newest.partitions, partitions_text(uncovered),
+            where if away else "were not current on any node when it was backed up")
+    # Only numbers are known. A node that should have had all partitions was still copying some.
+    held = sum(newest.partitions - part.run.missing for part in parts)
+    is_doubtful = len(away) >= copies or len(nodes) <= copies or held < newest.partitions
+    return "some accounts " + where if away and is_doubtful else ""
+
+
+def partitions_text(partitions: set[int]) -> str:
+    shown = ", ".join(map(str, sorted(partitions)[:PARTITIONS_SHOWN]))
+    return shown + ", ..." * (len(partitions) > PARTITIONS_SHOWN)
 
 
 def installations_of(parts: list[Part]) -> list[Part]:
@@ -145,7 +177,8 @@ def choose_cluster(parts: list[Part], wanted: str, has_time: bool) -> Run:
 
 
 def parts_at(vaults: Vaults, moment: float, cluster: str) -> list[Part]:
-    """Returns the backups of one cluster, the newest first; of one node, if it had all."""
+    """Returns the backups of one cluster, the newest first and substitutes last; only one, if it
+    has all partitions."""
     parts = [Part(share, share.run(at)) for at, share in newest_before(vaults, moment)]
     chosen = choose_cluster(parts, cluster, moment != float("inf"))
     for part in installations_of(parts):
@@ -157,9 +190,10 @@ def parts_at(vaults: Vaults, moment: float, cluster: str) -> list[Part]:
                    "a later state of this installation" if is_same else "another installation",
                    part.run.cluster[:8]))
     parts = [part for part in parts if part.run.cluster == chosen.cluster]
-    others = [(part.run.time, part.share) for part in parts[1:]]
-    if chosen.missing or may_have_been_cut_off(Wanted(parts[0].share, chosen, moment), others):
-        return parts
+    runs = [(part.run.time, part.share) for part in parts]
+    if chosen.missing or may_have_been_cut_off(Wanted(parts[0].share, chosen, moment), runs[1:]):
+        return parts + [Part(share, share.run(at), is_substitute=True)
+                        for at, share in substitutes_for(chosen, runs)]
     return parts[:1]
 
 
@@ -182,10 +216,11 @@ class Merging:
     have: dict[int, Place] = field(default_factory=dict)  # and the one that is here
 
     def all(self, parts: list[Part]) -> None:
+        suppliers, _ = suppliers_of(parts)
         for part in parts:
             try:
                 if self.reached:
-                    self.add(part)
+                    self.add(part, part in suppliers)
                 else:  # the last candidate has to serve even if its tables are damaged
                     self.begin(part, UNCHANGED if part is parts[-1] else BODY_FILES)
             except Damaged as e:
@@ -200,8 +235,9 @@ class Merging:
             wanted = Wanted(part.share, part.run, self.moment, salvages=salvages)
             self.reached.append(unpack(wanted, self.work, False, self.program, self.progress.add))
 
-    def add(self, part: Part) -> None:
-        """Its files are copied, or linked, and then read."""
+    def add(self, part: Part, is_supplier: bool) -> None:
+        """Its files are copied, or linked, and then read. A supplier's time counts even if nothing
+        is taken from it, because no later state is known to be current."""
         end = self.progress.done + part.size
         with unpacked(self.program, Wanted(part.share, part.run, self.moment), self.progress.add,
                       self.work) as (folder, reached):
@@ -212,8 +248,8 @@ class Merging:
                 self.best[partition] = max(self.best.get(partition, here), there)
                 taken += what == "taken"
                 self.progress.add(each)
-        if taken:
-            self.reached.append(reached)
+        if taken or is_supplier:
+            self.reached.append(part.run.time if part.is_substitute else reached)
 
     def merge(self, folder: str) -> Iterator[tuple[str, int, Place, Place]]:
         """What became of each partition, and how far it is here and there."""
@@ -238,10 +274,10 @@ class Merging:
         if behind:
             found.append("accounts in %d of %d partitions (%s) were restored from an older backup "
                          "or are missing, because the newest backup is damaged"
-                         % (len(behind), parts[0].run.partitions, ", ".join(map(str, behind[:10]))))
+                         % (len(behind), parts[0].run.partitions, partitions_text(set(behind))))
         good = [part for part in parts if part not in self.damaged]
-        if (parts[0].run.missing or good[0].run.missing) and (lost := unseen(good)):
-            found.append("accounts that were stored only on these nodes are missing: " + lost)
+        if (parts[0].run.missing or good[0].run.missing) and (gap := gap_in(good)):
+            found.append("the restore is incomplete: " + gap)
         if len(parts) == 1 and (outdated := outdated_partitions(parts[0].share, parts[0].run.time)):
             found.append("the node lacked acknowledged changes in %d of %d partitions when it was "
                          "backed up; restore another node's backup, if you have one"
@@ -300,13 +336,11 @@ def is_of_retired_site(program: str, work: str) -> bool:
 def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool,
                 cluster: str) -> int:
     parts, path = parts_at(vaults, moment, cluster), os.path.abspath(path)
-    if parts[0].run.missing > 0:
-        lost = unseen(parts)
-        if lost and not incomplete:
-            raise Trouble("some accounts may exist only in the missing backups of these nodes: %s. "
-                          "Add the directories with those backups (--from DIR), or restore without "
-                          "those accounts (--incomplete)" % lost)
-        say("merging the backups of %d nodes" % len(parts))
+    if parts[0].run.missing and not incomplete and (gap := gap_in(parts)):
+        raise Trouble("%s. Add the directories of other nodes (--from DIR), choose an earlier "
+                      "backup (--at), or restore without those accounts (--incomplete)" % gap)
+    if len(parts) > 1:
+        say("merging %d backups" % len(parts))
     with whole_or_nothing(path) as work:
         total = 2 * sum(part.size for part in parts) - parts[0].size
         with Progress("restoring", total, size_text) as progress:
@@ -335,7 +369,8 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
     if missing:
         say("the restore lacks %s. If another backup has them, start the server and run `%s "
             "ACCOUNT --heal`" % (lack_text(missing), command_of("restore")))
-    print(json.dumps({"time": max(reached), "data": path, "bytes": size, "nodes": len(parts),
+    print(json.dumps({"time": max(reached), "data": path, "bytes": size,
+                      "nodes": sum(not part.is_substitute for part in parts),
                       "problems": problems, "missing": missing, "missing_packs": packs.missing,
                       "packs_verified": packs.is_complete()}))
     return 1 if problems else 0

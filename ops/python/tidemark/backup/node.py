@@ -28,7 +28,7 @@ class File:
 
 @dataclass
 class State:
-    missing: int  # partitions that are not here, or not known to be current
+    lacking: list[int]  # partitions that are not here, or not known to be current
     trouble: str  # or nothing
     damaged: list[int]  # partitions whose replica here lacks acknowledged changes, or has stopped
 
@@ -119,13 +119,13 @@ def state_of(admin: Admin) -> State:
             raise Trouble("the server did not finish its startup recovery within %d s"
                           % MAKING_SECONDS)
         time.sleep(LOOK_SECONDS)
-    learning = sum(p["learner"] == said["node"] for p in said["partitions"])
     damaged = [p["id"] for p in said["partitions"]
                if p.get("damaged") and p["learner"] != said["node"]]
     # These may have been rolled back (R20), so a restore must compare the other nodes' backups.
-    waiting = [p["why"] for p in said["partitions"] if p.get("awaited")]
-    return State(len(said["elsewhere"]) + learning + len(waiting),
-                 said["why"] or next(iter(waiting), ""), damaged)
+    waiting = [p for p in said["partitions"] if p.get("awaited")]
+    learning = [p for p in said["partitions"] if p["learner"] == said["node"]]
+    return State(sorted(p["id"] for p in said["elsewhere"] + learning + waiting),
+                 said["why"] or next((p["why"] for p in waiting), ""), damaged)
 
 
 @contextmanager

@@ -16,6 +16,7 @@ from tidemark.backup import checksums, cold_stores
 from tidemark.backup.abandoned import record_directory
 from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
 from tidemark.backup.cold_faults import store_doubt
+from tidemark.backup.coverage import save_lacking
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.retention import Expiry, expire
 from tidemark.backup.unpack import remove_unclaimed
@@ -141,7 +142,7 @@ class Taking:
         self.replace_damaged([file for file, _ in known], files)
         return Run(self.copy.begun, self.copy.time, int(who["node"]), who["cluster"],
                    int(who["partitions"]), self.copy.uidvalidity, self.copy.after, files,
-                   self.copy.state.missing)
+                   len(self.copy.state.lacking))
 
 
 def name_of(file: File) -> str:
@@ -194,6 +195,7 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
                       taking.findings.is_audited,
                       store_doubt(copy.admin) if cold_stores.FILE in run.files else "")
         save_audit(share, run.time, audit)
+        save_lacking(share, run.time, copy.state.lacking)
         share.add(run)
         record_directory(os.path.dirname(copy.path), vault)
         # What is damaged now may be whole in the old ones.

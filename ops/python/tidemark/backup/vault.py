@@ -3,6 +3,7 @@
     DIR/format                    "tidemark-backup 1"
     DIR/NODE/runs/TIME.json       one run: the files of a data directory, and what was in them
     DIR/NODE/audits/TIME.json     what that run lacks (audit.py)
+    DIR/NODE/lacking/TIME.json    the partitions of which it has no current replica (coverage.py)
     DIR/NODE/files/ab/abcd..      a file of it, named by the SHA-256 of what is in it, or, if it
                                   grows at its end, of its name: nothing is written twice
     DIR/NODE/files/ab/abcd...bad  this file of it is damaged
@@ -167,6 +168,7 @@ class Share:
         self.path, self.name = path, os.path.basename(path)
         self.runs, self.audits, self.files, self.given, self.used = (
             os.path.join(path, name) for name in ("runs", "audits", "files", "uidvalidity", "uses"))
+        self.lacking = os.path.join(path, "lacking")
         self.whole: list[int] = []  # times of runs, once they were looked at
         self.read_last: dict[int, Run] = {}
         self.rest: Callable[[], None] = lambda: None  # between pieces that are written (pace.py)
@@ -193,6 +195,9 @@ class Share:
 
     def audit_path(self, at: int) -> str:
         return os.path.join(self.audits, os.path.basename(self.run_path(at)))
+
+    def lacking_path(self, at: int) -> str:
+        return os.path.join(self.lacking, os.path.basename(self.run_path(at)))
 
     def times(self) -> list[int]:
         """Of all runs, ascending."""
@@ -259,8 +264,9 @@ class Share:
                     now -= 1
                 run.begun = run.time = now = now - 1
                 run.after = ""  # its changes have times of that clock
-                with suppress(FileNotFoundError):
-                    os.replace(self.audit_path(at), self.audit_path(now))
+                for path_of in self.audit_path, self.lacking_path:
+                    with suppress(FileNotFoundError):
+                        os.replace(path_of(at), path_of(now))
                 write_text(self.run_path(now), run.dump())
             os.unlink(self.run_path(at))
 
@@ -400,9 +406,9 @@ class Share:
             for name in names:
                 if name.removesuffix(BAD) not in needed:
                     os.unlink(os.path.join(folder, name))
-        if os.path.isdir(self.audits):
-            for name in set(os.listdir(self.audits)) - set(os.listdir(self.runs)):
-                os.unlink(os.path.join(self.audits, name))
+        for folder in filter(os.path.isdir, (self.audits, self.lacking)):
+            for name in set(os.listdir(folder)) - set(os.listdir(self.runs)):
+                os.unlink(os.path.join(folder, name))
 
 
 # ---- all of it ----

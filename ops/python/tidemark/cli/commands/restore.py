@@ -44,8 +44,8 @@ COMMAND = Command(
            Option("--cluster", "ID", """With --to: use only the backups of this cluster or
                   standalone server. Without --cluster or --at, the command lists the
                   installations and stops if there are several.""", yields=True),
-           Option("--incomplete", "", """With --to: continue even if the backups of some nodes
-                  are missing. Accounts that only those nodes held are not restored."""),
+           Option("--incomplete", "", """With --to: continue even if the backups lack
+                  partitions. Their accounts are then missing or outdated."""),
            Option("--from", "DIR", """The directory that ops/backup wrote (default:
                   /var/backups/tidemark); may be repeated if the nodes use different
                   directories.""", dest="source", repeat=True),
