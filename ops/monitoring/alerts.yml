@@ -668,17 +668,34 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkversionsdiffer
           procedure_url: file:///usr/share/doc/tidemark/docs/upgrade.md#a-cluster
 
-      # tidemark-backup.timer makes a backup every hour.
+      # tidemark-backup.timer makes a backup every hour. Standalone servers and releases before
+      # 0.15.0 report no partitions, so a job with such a node is judged node by node.
       - alert: TidemarkBackupOld
-        expr: time() - tidemark_backup_time_seconds > 3 * 3600
+        expr: >-
+          count by (job) (time() - max by (job, partition)
+          (max_over_time(tidemark_backup_partition_time_seconds[3h])) > 3 * 3600)
+          unless on (job) (tidemark_backup_time_seconds
+          unless on (job, instance) tidemark_backup_partition_time_seconds)
+          or time() - tidemark_backup_time_seconds > 3 * 3600
+          and on (job) (tidemark_backup_time_seconds
+          unless on (job, instance) tidemark_backup_partition_time_seconds)
         for: 30m
         labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
-          summary: "Node {{ $labels.instance }} has not been backed up in the last three hours"
-          condition: A node's newest complete backup is more than three hours old.
+          summary: >-
+            {{ if $labels.instance }}Node {{ $labels.instance }} has not been backed up in the last
+            three hours{{ else }}{{ $value }} partitions have no backup from the last three
+            hours:{{ range $i, $p := printf "time() - max by (partition)
+            (max_over_time(tidemark_backup_partition_time_seconds{job=%q}[3h])) > 3 * 3600"
+            $labels.job | query | sortByLabel "partition" }}{{ if lt $i 20 }}
+            {{ $p.Labels.partition }}{{ else if eq $i 20 }} ...{{ end }}{{ end }}{{ end }}
+          condition: >-
+            A partition has no complete backup of a current replica from the last three hours. While
+            a node is older than 0.15.0, every node needs a backup.
           description: >-
-            Run `journalctl -u tidemark-backup` to see why backups are failing. If backups are not
-            set up yet, enable them with `systemctl enable --now tidemark-backup.timer`.
+            `tidemark status` names the node to back up. There, run `journalctl -u tidemark-backup`
+            to see why backups are failing. If backups are not set up yet, enable them with
+            `systemctl enable --now tidemark-backup.timer`.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkbackupold
           procedure_url: file:///usr/share/doc/tidemark/docs/backup.md#making-backups
 

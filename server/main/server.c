@@ -45,6 +45,7 @@
 #include "server/spam/spam_learner.h"
 #include "server/standby/main_site.h"
 #include "server/status/account_metrics.h"
+#include "server/status/backup_coverage.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
 #include "server/status/cold_check.h"
@@ -225,6 +226,7 @@ static int open_node(struct server *s)
 			 LOG_STR("data", c->data), LOG_STR("directory", "words"));
 	if (rc == OK) {
 		s->copy = data_copy_new(s->node->db, c->data);
+		s->backup_coverage = backup_coverage_new(s->node, s->copy, s->metrics);
 		s->eraser = s->node->eraser = eraser_new(s->node->db, s->copy, s->node->scrubber,
 							 c->data, &s->node->protocol);
 	}
@@ -577,6 +579,7 @@ void server_close(struct server **ss)
 	auth_stop(s->auth);
 	workpool_close(&s->jmap_parsers);
 	eraser_stop(s->eraser);
+	backup_coverage_free(&s->backup_coverage);
 	data_copy_free(&s->copy);
 	node_close(&s->node);
 	cold_check_free(&s->cold_check);

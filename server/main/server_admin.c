@@ -3,6 +3,7 @@
 #include "replication/partition/disk_news.h"
 #include "server/admin/access.h"
 #include "server/admin/admin.h"
+#include "server/admin/reports/health_backups.h"
 #include "server/admin/routes/api.h"
 #include "server/console/console.h"
 #include "server/console/console_routes.h"
@@ -10,6 +11,7 @@
 #include "server/imap/session/session.h"
 #include "server/main/server_private.h"
 #include "server/standby/main_site.h"
+#include "server/status/backup_coverage.h"
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
 #include "server/status/node_summary.h"
@@ -17,6 +19,7 @@
 #include "server/status/probe_report.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/scrub/scrubber.h"
@@ -145,6 +148,9 @@ static json_t *tell_summary(void *data)
 	json_t *cluster = tell_cluster(data), *summary = node_summary(s->metrics, cluster);
 
 	(void)json_object_set_new(summary, "console", console_url(front_config(s->fronts[0])));
+	(void)json_object_set_new(summary, "backed_up",
+				  backup_coverage_json(s->backup_coverage,
+						       clock_real_seconds() - BACKUP_LATE_SECONDS));
 	json_decref(cluster);
 	return summary;
 }
@@ -182,14 +188,14 @@ static int begin_copy(void *data)
 {
 	const struct server *s = data;
 
-	return data_copy_begin(s->copy);
+	return backup_coverage_begin(s->backup_coverage);
 }
 
 static int take_copy(void *data, const char *name, int64_t oldest, bool is_complete)
 {
 	const struct server *s = data;
 
-	return data_copy_taken(s->copy, name, oldest, is_complete);
+	return backup_coverage_taken(s->backup_coverage, name, oldest, is_complete);
 }
 
 static int end_copy(void *data)

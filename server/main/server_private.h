@@ -75,6 +75,7 @@ struct server {
 		bool has_tls;
 	} first_imap; /* listener */
 	struct data_copy *copy;
+	struct backup_coverage *backup_coverage;
 	struct eraser *eraser;
 	struct admin *secure_admin;   /* over TLS; NULL: it is off */
 	struct admin *secure_console; /* likewise */

@@ -126,7 +126,9 @@ def test_the_checks_for_older_nodes_agree_with_the_server(tmp_path):
 
         wait_until(lambda: "expires in 3 days" in str(problems()))  # 4 during its first second
         reported = compared(map(troubles.trouble_of, problems()))
-        own = compared(troubles.soon_of(1, figures.figures_of(at), commands))
+        metrics = figures.figures_of(at)
+        own = compared([*troubles.soon_of(1, metrics, commands),
+                        *troubles.backups_of({}, {1: metrics}, commands)])
         assert len(own) == 2 and own <= reported
         shown = subprocess.run([ROOT + "/ops/status", "--admin", at], capture_output=True,
                                text=True).stderr

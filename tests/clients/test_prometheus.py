@@ -13,6 +13,7 @@ import urllib.parse
 import urllib.request
 
 import pytest
+import yaml
 
 from lib.lmtpc import Lmtp
 from lib.ports import free_ports
@@ -57,6 +58,18 @@ def builds(*names):
 def digests(**options):
     return {'tidemark_option_digest{job="tidemark",instance="%d",option="%s"}' % (node, option):
             "%sx600" % value for option in options for node, value in enumerate(options[option])}
+
+
+def backups(*nodes):
+    """Each node has the hours of its partitions' backups, or one hour if it is an older release."""
+    found = {}
+    for node, hours in enumerate(nodes):
+        labels, is_older = 'job="tidemark",instance="%d"' % node, isinstance(hours, int)
+        found["tidemark_backup_time_seconds{%s}" % labels] = hours if is_older else max(hours)
+        for partition, hour in enumerate([] if is_older else hours):
+            found['tidemark_backup_partition_time_seconds{%s,partition="%d"}'
+                  % (labels, partition)] = hour
+    return {series: "%dx600" % (hour * HOUR) for series, hour in found.items()}
 
 
 # Alert -> what makes it ring, then cases that do not; one value a minute for ten hours.
@@ -156,8 +169,8 @@ CASES = {
     "DoubleTakeover": ({"tidemark_double_takeover" + A: "1x600"},
                        {"tidemark_double_takeover" + A: "0x600"}),
     "VersionsDiffer": (builds("x", "y", "y"), builds("y", "y", "y")),
-    "BackupOld": ({"tidemark_backup_time_seconds" + A: "%dx600" % (5 * HOUR)},
-                  {"tidemark_backup_time_seconds" + A: "%dx600" % (8 * HOUR)}),
+    "BackupOld": (backups(5), backups(8), backups([8, 8], [0, 0]), backups([8, 0], [5, 8]),
+                  backups([8, 0], 8)),
     "BackupIncomplete": ({"tidemark_backup_incomplete" + A: "1x600"},
                          {"tidemark_backup_incomplete" + A: "0x600"}),
     "StandbyBehind": ({"tidemark_standby_lag_seconds" + A: "0+60x600"},
@@ -206,6 +219,26 @@ def test_each_alert_rings_when_it_should(tmp_path):
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"rule_files": [ALERTS], "evaluation_interval": "5m", "tests": [
         {"interval": "1m", "input_series": inputs, "promql_expr_test": checks}]}))
+    r = subprocess.run([tool("promtool"), "test", "rules", path], capture_output=True, text=True,
+                       timeout=300)
+    assert r.returncode == 0, r.stdout + r.stderr
+
+
+def test_the_backup_alert_names_what_lacks_a_backup(tmp_path):
+    cases = [(backups([8, 5, 0], [0, 0, 0]), {},
+              "2 partitions have no backup from the last three hours: 1 2"),
+             (backups([8, 8], 5), {"instance": "1"},
+              "Node 1 has not been backed up in the last three hours")]
+    with open(ALERTS) as f:
+        rule, = [r for r in yaml.safe_load(f)["groups"][0]["rules"]
+                 if r.get("alert") == "TidemarkBackupOld"]
+    path = tmp_path / "tests.yml"
+    path.write_text(json.dumps({"rule_files": [ALERTS], "evaluation_interval": "30m", "tests": [
+        {"interval": "1m", "input_series": [{"series": s, "values": v} for s, v in series.items()],
+         "alert_rule_test": [{"alertname": rule["alert"], "eval_time": "600m", "exp_alerts": [
+             {"exp_labels": {**rule["labels"], "job": "tidemark", **labels},
+              "exp_annotations": {**rule["annotations"], "summary": summary}}]}]}
+        for series, labels, summary in cases]}))
     r = subprocess.run([tool("promtool"), "test", "rules", path], capture_output=True, text=True,
                        timeout=300)
     assert r.returncode == 0, r.stdout + r.stderr

@@ -163,13 +163,25 @@ tidemark_search_index_behind_seconds 30
 tidemark_backup_time_seconds 0
 """ % (time.time() + 2.5 * 86400)
     commands = Commands("node", "tidemark node", "")
-    found = [t.what for t in troubles.soon_of(1, figures.parse(text), commands)]
+    found = [t.what for t in (*troubles.soon_of(1, figures.parse(text), commands),
+                              *troubles.backups_of({}, {1: figures.parse(text)}, commands))]
     assert found == ["node 1: the certificate for clients expires in 2 days",
                      "node 1: only 5 B of disk space is free", "node 1: there is no backup"]
     assert not list(troubles.soon_of(1, figures.parse(""), commands))  # of a release before
     text = "tidemark_disk_free_bytes 20\ntidemark_disk_total_bytes 100\ntidemark_state_bytes 21\n"
     assert [t.what for t in troubles.soon_of(1, figures.parse(text), commands)] == [
         "node 1: less disk space is free than state/ occupies"]
+
+
+def test_an_older_node_does_not_demand_a_backup_that_others_have(cut_line: str) -> None:
+    cluster = cluster_state.Cluster({"nodes": node_reports.known_to(cut_line), "etcd": []})
+    problem = {"check": "backup", "what": "node 1: there is no backup"}
+    healths = {1: {"problems": [problem]}}
+    metrics = {1: figures.parse("tidemark_backup_time_seconds 0")}
+    assert troubles.reported_problems(healths, cluster) == [problem]
+    healths[2] = {"problems": [], "backups": {"lacking": []}}
+    assert not troubles.reported_problems(healths, cluster)
+    assert not list(troubles.backups_of(healths, metrics, Commands()))
 
 
 def test_how_far_it_is_is_shown_while_it_is_waited_for(says, monkeypatch, capsys):

@@ -111,7 +111,7 @@ def show_problems(problems: Iterable[Json], count: int) -> None:
             "or a mirror, or restore it if it is archived")
 
 
-def show_status(report: Json) -> bool:
+def show_status(report: Json, admin: Admin) -> bool:
     """Returns True if all partitions are covered and no pack is known to be unreadable."""
     nodes, total = report["nodes"], report["total"]
     if not total["stores"]:
@@ -125,7 +125,7 @@ def show_status(report: Json) -> bool:
     show_reasons("deletion is paused", (n["deletion_paused"] for n in nodes))
     show_reasons("the last listing failed", (n["failures"] for n in nodes))
     show_problems((p for n in nodes for p in n["problems"]), total["missing"] + total["damaged"])
-    is_safe = show_safety(report, [])
+    is_safe = show_safety(report, admin, [])
     absent = uncovered_partitions(report)
     if absent > 0:
         say("these numbers omit " + counted(absent, "partition", "partitions"))
@@ -156,13 +156,13 @@ def run_check(admin: Admin, reads: bool) -> Json:
         time.sleep(POLL_SECONDS)
 
 
-def show_check(report: Json, options: argparse.Namespace) -> bool:
+def show_check(report: Json, admin: Admin, options: argparse.Namespace) -> bool:
     """Returns True if all partitions were checked and all packs are readable."""
     nodes, total = report["nodes"], report["total"]
     checks = [n["check"] for n in nodes]
     checked = len({p for c in checks for p in c["partitions"]})
     problems = [p for n in nodes for p in n["problems"] + n["check"]["problems"]]
-    is_safe = show_safety(report, [w for c in checks for w in c["warnings"]])
+    is_safe = show_safety(report, admin, [w for c in checks for w in c["warnings"]])
     if total["unknown"]:
         say("warning: %s that this cluster did not write; a restored copy may be using the store"
             % counted(total["unknown"], "unknown object", "unknown objects"))
@@ -200,6 +200,7 @@ def run(options: Given) -> int:
     for node in sorted(report["silent"]):
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized" % node)
     with silenced(options.json):
-        is_fine = show_check(report, options) if options.verb == "check" else show_status(report)
+        is_fine = (show_check(report, admin, options) if options.verb == "check"
+                   else show_status(report, admin))
     print_json(report)
     return 0 if is_fine else NOT_ALL_READABLE

@@ -3,8 +3,9 @@ from __future__ import annotations
 
 import time
 
-from tidemark.admin import Json
+from tidemark.admin import Admin, Json
 from tidemark.backup.words import DAY_SECONDS, time_text
+from tidemark.backup_coverage import is_cluster_covered
 from tidemark.messages import say
 from tidemark.terminal import clean
 
@@ -25,22 +26,23 @@ def store_faults(nodes: list[Json]) -> list[str]:
     return list(dict.fromkeys(faults))
 
 
-def store_warnings(report: Json) -> list[str]:
+def store_warnings(report: Json, admin: Admin) -> list[str]:
     stores = [store for node in report["nodes"] for store in node["stores"]]
     warnings = ["store %s: %s" % (store["name"], store["rules_advice"]) for store in stores
                 if store.get("rules") in ("unreadable", "archive")]
     backup = report.get("backup")
-    if stores and backup is not None and time.time() - backup > DAY_SECONDS:
+    if (stores and backup is not None and time.time() - backup > DAY_SECONDS
+            and not is_cluster_covered(admin)):
         warnings.append("node %d has no backup%s, and packs are unreadable without the keys that "
                         "backups contain; run `tidemark backup`, and enable tidemark-backup.timer"
                         % (report["node"], " since " + time_text(backup) if backup else ""))
     return warnings
 
 
-def show_safety(report: Json, more_warnings: list[str]) -> bool:
+def show_safety(report: Json, admin: Admin, more_warnings: list[str]) -> bool:
     """Returns True if no store has a fault."""
     faults = store_faults(report["nodes"])
-    for warning in sorted({*store_warnings(report), *more_warnings} - set(faults)):
+    for warning in sorted({*store_warnings(report, admin), *more_warnings} - set(faults)):
         say("warning: " + clean(warning))
     for fault in faults:
         say("PROBLEM: " + clean(fault))

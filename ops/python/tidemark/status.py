@@ -22,7 +22,7 @@ from tidemark.options import Display
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (Trouble, abandoned_of, backup_of, encryption_of, reported_problems,
+from tidemark.troubles import (Trouble, abandoned_of, backups_of, encryption_of, reported_problems,
                                soon_of, trouble_of, troubles_of, undiagnosed, upgrade_of)
 
 WATCH_SECONDS = 2
@@ -66,8 +66,9 @@ class Look:
 
     def diagnosed(self, figures: dict[int, Figures]) -> list[Trouble]:
         """Returns what the nodes diagnose, and for those that do not, what their metrics show."""
-        found = [t for node, f in figures.items()
-                 for t in (backup_of if node in self.healths else soon_of)(node, f, self.commands)]
+        found = [t for node, f in figures.items() if node not in self.healths
+                 for t in soon_of(node, f, self.commands)]
+        found += backups_of(self.healths, figures, self.commands)
         found += map(trouble_of, reported_problems(self.healths, self.cluster))
         found += undiagnosed(self.healths, self.cluster, self.commands)
         return list({t.what: t for t in found}.values())

@@ -175,13 +175,24 @@ def trouble_of(problem: Json) -> Trouble:
                    problem["since"] or 0, soon=is_warning)
 
 
+def judge_of_backups(healths: dict[int, Json]) -> int | None:
+    """Returns the node whose view of the cluster's backups is shown. Standalone servers and earlier
+    releases have none; the latter expect a backup on every node."""
+    gaps = [(len(health["backups"]["lacking"]), node) for node, health in healths.items()
+            if "backups" in health]
+    return min(gaps)[1] if gaps else None
+
+
 def reported_problems(healths: dict[int, Json], cluster: Cluster) -> list[Json]:
     """Returns the problems in the nodes' pages /cluster/health that troubles_of() lacks. A node's
     own page takes precedence, because the others have an older sample of it."""
     shown = {p["what"] for p in cluster.relayed_problems()}
+    judge = judge_of_backups(healths)
     found = {p["what"]: p for node, health in sorted(healths.items()) for p in health["problems"]
              if p["check"] not in OUTSIDE_CHECKS and p["what"] not in shown
-             and (p["check"] == "options" or node_in(p["what"]) not in healths.keys() - {node})}
+             and (p["check"] != "backup" or judge in (None, node))
+             and (p["check"] == "options" or node == judge and p["check"] == "backup"
+                  or node_in(p["what"]) not in healths.keys() - {node})}
     return list(found.values())
 
 
@@ -216,17 +227,27 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
     elif free < value(f, "tidemark_state_bytes"):
         yield advised("repair_space", "%s: less disk space is free than state/ occupies" % name,
                       commands, node)
-    yield from backup_of(node, f, commands)
     if value(f, "tidemark_scrub_affected_messages"):
         yield advised("readable", "%s: damaged data cannot be repaired" % name, commands, node)
     elif value(f, "tidemark_scrub_damaged"):
         yield advised("repaired", "%s: damaged data is not repaired yet" % name, commands, node)
 
 
+def backups_of(healths: dict[int, Json], figures: dict[int, Figures],
+               commands: Commands) -> Iterator[Trouble]:
+    """Repeats the nodes' check, because a node cannot always tell that it is not a trial server."""
+    if commands.kind in ("cluster", "run"):
+        return
+    judge = judge_of_backups(healths)
+    if judge is None:
+        yield from (t for node, f in figures.items() for t in backup_of(node, f, commands))
+    elif (backups := healths[judge]["backups"])["lacking"]:
+        yield advised("backup", backups["detail"], commands, backups["node"])
+
+
 def backup_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
-    """Applies to every node, because a node cannot always tell that it is not a trial server."""
     name, at = "node %d" % node, value(f, "tidemark_backup_time_seconds", -1)
-    if commands.kind in ("cluster", "run") or at < 0 or time.time() - at < BACKUP_SECONDS:
+    if at < 0 or time.time() - at < BACKUP_SECONDS:
         return
     what = "no new backup has completed" if at else "there is no backup"
     yield advised("backup", "%s: %s" % (name, what), commands, node, at)

@@ -2,6 +2,7 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/health_advice.h"
+#include "server/admin/reports/health_backups.h"
 #include "server/admin/reports/health_options.h"
 #include "server/admin/reports/health_probes.h"
 #include "server/admin/reports/health_standby.h"
@@ -13,7 +14,6 @@
 
 enum {
 	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
-	BACKUP_LATE_SECONDS = 3 * HOUR_SECONDS,
 	OFFSITE_LATE_SECONDS = 6 * HOUR_SECONDS,
 	SCRUB_LATE_SECONDS = 6 * HOUR_SECONDS,
 	HEARTBEAT_LATE_SECONDS = 2 * DAY_SECONDS,
@@ -298,7 +298,6 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 	double now = (double)clock_real_seconds();
 	double free_bytes = health_metric(s, "tidemark_disk_free_bytes", "", 1);
 	double behind = health_metric(s, "tidemark_search_index_behind_seconds", "", 0);
-	double backup = health_metric(s, "tidemark_backup_time_seconds", "", -1);
 	double offsite = health_metric(s, "tidemark_offsite_time_seconds", "", -1);
 
 	check_certificate(h, id, "clients", "certificate");
@@ -327,13 +326,6 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 			      json_sprintf("node %lld: %s", id,
 					   offsite > 0 ? "no new backup has been copied off site"
 						       : "there is no off-site copy"));
-	/* A trial server needs no backups. Only an installed service has this variable. */
-	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
-	    (g_getenv("RUNTIME_DIRECTORY") != NULL || health_is_orchestrated(h)))
-		health_report(h, "backup", id, (json_int_t)backup,
-			      json_sprintf("node %lld: %s", id,
-					   backup > 0 ? "no new backup has completed"
-						      : "there is no backup"));
 }
 
 static void check_data(const struct health *h, json_int_t id, const json_t *s)
@@ -518,6 +510,7 @@ bool health_check(const struct health *h)
 		check_optional_features(h, id);
 		check_min_insync(h, id);
 	}
+	health_check_backups(h);
 	json_array_foreach (h->problems, i, one)
 		if (strcmp(admin_json_text(one, "severity"), "problem") == 0)
 			return false;

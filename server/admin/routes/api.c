@@ -577,7 +577,8 @@ static const struct operation operations[] = {
 		     "that are moving. `time` is in milliseconds since 1970. `healthy` ignores "
 		     "warnings.",
 	  .answer = "time*:integer node*:integer healthy*:boolean partition_count*:integer "
-		    "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move] standby:Standby",
+		    "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move] standby:Standby "
+		    "backups:Backups",
 	  .faults = "503" },
 	{ "GET", "/cluster/reach", reach_get, .roles = FOR_READ_ONLY,
 	  .summary = "List the nodes that cannot reach each other.", .answer = "nodes*:[Reach]",

@@ -1,6 +1,7 @@
 #include "server/admin/routes/health_route.h"
 
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/health_backups.h"
 #include "server/admin/reports/health_checks.h"
 #include "server/admin/reports/node_poll.h"
 #include "storage/base/clock.h"
@@ -132,6 +133,7 @@ static void answer_health(void *data, Tm__Outcome outcome)
 		h.problems, "nodes", nodes, "moving", moving_json(&h));
 
 	(void)json_object_set(answer, "standby", json_object_get(q->cluster, "standby"));
+	(void)json_object_set_new(answer, "backups", health_backups_json(&h));
 	json_decref(h.nodes);
 	json_decref(h.partitions);
 	json_decref(q->cluster);

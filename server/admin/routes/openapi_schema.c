@@ -527,6 +527,13 @@ static const struct named {
 	  "leads*:integer disk_free*:bytes? disk_total*:bytes? sampled*:integer? "
 	  "metrics*:object? probes*:object? "
 	  "console*:string?" },
+	{ "Backups",
+	  "The backups of a cluster. `lacking` lists the partitions that have no complete backup "
+	  "of a current replica from the last three hours. If there are any, `detail` describes "
+	  "them, and `node` is the node that holds the most of them, or 0.",
+	  "nodes*:[NodeBackups] lacking*:[integer] detail:string node:integer" },
+	{ "NodeBackups", "The partitions of which a node has made such a backup.",
+	  "id*:integer partitions*:[integer]" },
 	{ "Move", "A partition that is being copied to another node.",
 	  "partition*:integer from*:integer to*:integer percent*:integer?" },
 	{ "TracedMail",

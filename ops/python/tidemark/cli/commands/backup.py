@@ -9,8 +9,8 @@ COMMAND = Command(
           """The command takes a consistent snapshot while the server keeps serving clients,
           and copies only the data that DIR does not contain yet. Each backup can be restored
           on its own: see ops/restore and ops/undelete. Run the command on the server's
-          machine, as root or as the server's user. In a cluster, run it on every node, or on
-          one node that holds every partition. Each node gets its own subdirectory in DIR.
+          machine, as root or as the server's user. In a cluster, run it on nodes that together
+          hold every partition. Each node gets its own subdirectory in DIR.
 
           The command verifies the checksums of the data that it copies, and that no message is
           missing. It saves an incomplete backup too, names what is missing and exits with 1.
