@@ -1,14 +1,18 @@
 """backups.py: the backups of all nodes, for who may not need them at all."""
 from __future__ import annotations
 
+import functools
 import os
 from contextlib import suppress
 
+from tidemark.admin import Json
 from tidemark.backup.choose import newest_before
 from tidemark.backup.taking import catch_up
 from tidemark.backup.vault import Share, Vault
+from tidemark.backup_coverage import backup_node_of, cluster_health
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble
+from tidemark.terminal import clean
 
 
 class Backups:
@@ -32,9 +36,24 @@ class Backups:
         """What had changed by then is there as well, if that is possible from here."""
         newest = self.shares()[0]
         if not self.is_new and moment >= newest.run(newest.whole_times()[-1]).begun:
-            catch_up(self.vault, self.admin)
+            catch_up([self.vault], self.admin)
             self.is_new, self.known = True, []
         return self.shares()
+
+    @functools.cached_property
+    def health(self) -> Json:
+        return cluster_health(self.admin)
+
+    def advice(self, account: str) -> str:
+        """Names the node that backs up the account, if that is another one."""
+        if not self.health:
+            return ""
+        partition = self.admin.partition(account, self.health["partition_count"])
+        node = None if partition is None else backup_node_of(self.health, partition)
+        if node is None or node["id"] == self.health["node"]:
+            return ""
+        return "run the command on node %d (%s), which makes the backups" % (
+            node["id"], clean(node["address"].rpartition(":")[0]))
 
     def began(self) -> float:
         """When the first one was made."""

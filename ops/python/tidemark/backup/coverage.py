@@ -26,10 +26,17 @@ def save_lacking(share: Share, at: int, partitions: list[int]) -> None:
         write_text(share.lacking_path(at), json.dumps(partitions))
 
 
-def lacking_in(share: Share, at: int) -> set[int] | None:
-    """Returns None if the run lacks partitions but does not name them, as in earlier releases."""
+def listed_as_lacking(share: Share, at: int) -> set[int]:
+    """Does not read the run, which can be large."""
     with suppress(OSError, ValueError, TypeError), open(share.lacking_path(at), "rb") as f:
         return set(map(int, json.load(f)))
+    return set()
+
+
+def lacking_in(share: Share, at: int) -> set[int] | None:
+    """Returns None if the run lacks partitions but does not name them, as in earlier releases."""
+    if listed := listed_as_lacking(share, at):
+        return listed
     with suppress(Trouble):
         return None if share.run(at).missing else set()
     return None

@@ -9,6 +9,7 @@ from functools import cache
 
 from tidemark.backup.back import known
 from tidemark.backup.backups import Backups
+from tidemark.backup.coverage import listed_as_lacking
 from tidemark.backup.present import Moment
 from tidemark.backup.remembered import ALL, Gone, Remembered
 from tidemark.backup.reviving import Reviving
@@ -34,8 +35,8 @@ class Visit:
 class Visits:
     """To what one node has saved: as few as can be, also of a queue that lost a million mails."""
 
-    def __init__(self, share: Share) -> None:
-        self.share, self.times = share, share.whole_times()
+    def __init__(self, share: Share, times: list[int]) -> None:
+        self.share, self.times = share, times
         self.known: dict[int, tuple[int, int]] = {}  # by run: see reach()
         self.has_changes = cache(lambda at: later_changes(share, share.run(at)) is not None)
         self.runs: list[Visit] = []
@@ -189,12 +190,26 @@ class Recalling:
         return missing + [g for visit in sorted(chosen, key=lambda v: (-v.at, -v.entry))
                           for g in self.look(share, visit)]
 
+    def from_runs(self, share: Share, times: list[int], gone: list[Gone]) -> list[Gone]:
+        """Returns the messages that were not found."""
+        visits = Visits(share, times)
+        gone = self.look_at(share, *visits.by_times(gone))
+        for during in False, True:
+            gone = self.look_at(share, *visits.by_entries(gone, during))
+        return gone
+
+    def current_times(self, share: Share) -> list[int]:
+        """Leaves out the runs that are known to lack the account's partition."""
+        times = share.whole_times()
+        partition = self.reviving.here.admin.partition(self.account,
+                                                       share.run(times[-1]).partitions)
+        return [at for at in times if partition not in listed_as_lacking(share, at)]
+
     def from_backups(self, gone: list[Gone]) -> None:
         for share in self.shares_for(gone):
-            visits = Visits(share)
-            gone = self.look_at(share, *visits.by_times(gone))
-            for during in False, True:
-                gone = self.look_at(share, *visits.by_entries(gone, during))
+            gone = self.from_runs(share, share.whole_times(), gone)
+            if gone and (current := self.current_times(share)) != share.whole_times():
+                gone = self.from_runs(share, current, gone)
         self.lost = [g for g in gone if g.uid != ALL or self.remembered.needs_backup(g.folder)]
 
     @property

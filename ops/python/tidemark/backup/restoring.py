@@ -14,6 +14,7 @@ from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.cold_faults import PackLosses, find_pack_losses
 from tidemark.backup.commands import guarded, tell
+from tidemark.backup.coverage import listed_as_lacking, substitutes_for
 from tidemark.backup.deleted_mail import restore_deleted_mail
 from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
@@ -180,6 +181,9 @@ class Restoring:
                     self.skipped.setdefault(name, (at, share))
                     postponed.append(name)
                     continue
+                if earlier.id is not None and earlier.id[0] in listed_as_lacking(share, at):
+                    say("%s: warning: node %d had no current replica of this account at %s, so its "
+                        "latest changes may be missing" % (name, run.node, time_text(at)))
                 self.warn_if_earlier(earlier, current, name)
                 self.warn_if_recreated(earlier, name)
                 then, now = there.account(called[name]), self.here.account(name)
@@ -209,9 +213,10 @@ class Restoring:
         wanted = list(dict.fromkeys(self.options.names))
         self.vaults.open()
         if self.options.at and all(s.times()[-1] < self.moment for s in self.vaults.shares()):
-            catch_up(self.vaults.all[0], self.here.admin)
+            catch_up(self.vaults.all, self.here.admin)
         runs = newest_before(self.vaults, self.moment)
         self.outdated = Outdated(self.here.admin, runs, bool(self.options.at))
+        runs += substitutes_for(runs[0][1].run(runs[0][0]), runs)
         existing = {row["name"]: row for row in self.here.admin.get("/accounts")["accounts"]}
         gone = [name for name in wanted if not self.is_open(name, existing)]
         if gone and (not self.options.into or self.options.folder):

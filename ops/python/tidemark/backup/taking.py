@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import BinaryIO
 
+from tidemark.admin import Json
 from tidemark.backup import checksums, cold_stores
 from tidemark.backup.abandoned import record_directory
 from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
@@ -150,10 +151,13 @@ def name_of(file: File) -> str:
     return hashlib.sha256(("%s %s" % (file.name, file.stamp)).encode()).hexdigest()
 
 
+def share_name(who: Json) -> str:
+    """`who` is the file `node`, or the page /cluster."""
+    return "node%s-%s" % (who["node"], who["cluster"].split("-")[0])
+
+
 def share_of(vault: Vault, copy: Copy) -> Share:
-    """Its folder is named by the node and its cluster."""
-    who = copy.identity()
-    share = vault.share("node%s-%s" % (who["node"], who["cluster"].split("-")[0]))
+    share = vault.share(share_name(copy.identity()))
     for path in (share.path, share.runs, share.files):
         os.makedirs(path, exist_ok=True)
     return share
@@ -223,9 +227,16 @@ def take(vault: Vault, admin: Admin, keep: float,
         raise
 
 
-def catch_up(vault: Vault, admin: Admin) -> None:
-    """What came since the last run shall be there as well, if that is possible from here."""
+def catch_up(vaults: list[Vault], admin: Admin) -> None:
+    """Adds the changes since the last run, if that is possible from here. It never makes the first
+    backup of a cluster's node, which would copy all mail once more and never expire."""
     try:
-        take(vault, admin, 0)
+        report = admin.get("/cluster")
+        own = [vault for vault in vaults if vault.share(share_name(report)).times()]
+        if own or sum(node["state"] != "removed" for node in report.get("nodes", [])) <= 1:
+            take((own or vaults)[0], admin, 0)
+        else:
+            say("changes since the last backup are not included, because node %d makes no backups "
+                "there" % report["node"])
     except (Trouble, OSError) as e:
         say("changes since the last backup are not included, because a new backup failed: %s" % e)

@@ -133,7 +133,14 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
         raise Trouble("there is no account %s; existing accounts include: %s"
                       % (name, near(name, here.admin.accounts()))) from e
     found = Undeleting(reviving, backups, since)
-    found.all()
+    try:
+        found.all()
+    except Trouble as e:
+        if backups.there() or not (advice := backups.advice(name)):
+            raise
+        raise Trouble("%s; %s" % (e, advice)) from e
+    if not (found.is_sure and backups.there()) and (advice := backups.advice(name)):
+        say("%s: to search further, %s" % (name, advice))
     tell_places(name, found.places, lambda *what: restore_command(options, name, *what))
     return found
 
