@@ -1,6 +1,6 @@
-/* log_keep.h: how much of a log is usually kept behind what is in state/, so that a follower that was away
- * for a moment finds what it lacks: about LOG_KEEP_BYTES, and nothing when there was nothing new
- * for LOG_KEEP_SECONDS. Pure. */
+/* log_keep.h: how much of a log is usually kept behind what is in state/, so that a follower that
+ * was away for a moment finds what it lacks: about LOG_KEEP_BYTES, and nothing when there was
+ * nothing new for LOG_KEEP_SECONDS. Pure. */
 #ifndef REPLICATION_PARTITION_LOG_KEEP_H
 #define REPLICATION_PARTITION_LOG_KEEP_H
 
@@ -15,6 +15,8 @@ struct log_keep {
 	unsigned count;
 	size_t since; /* the last step */
 	uint64_t added_ms;
+	uint64_t releases; /* eraser_log_releases() when the partition last looked */
+	log_seq released;  /* the last entry that it had applied when that number changed */
 };
 
 /* An entry of so many bytes was added; `keep` bytes are to be kept. */

@@ -54,14 +54,15 @@ static bool awaits_replica(const struct partition *p)
 }
 
 /* Returns the last entry that need not be retained for other replicas. A learner gets the usual log
- * despite the budget, or it might need one snapshot after the other. */
+ * despite the budget, or it might need one snapshot after the other. While no replica is absent, all
+ * have the applied entries, so the usual log gives way to the compression of the files it pins. */
 static log_seq replicas_log_limit(const struct partition *p)
 {
 	log_seq usual = log_keep_from(&p->keep, owner_now_ms(p->owner));
 	log_seq limit = log_budget_excess(p->owner->node->db->log, p->id);
 
 	if (!awaits_replica(p))
-		limit.v = MAX(limit.v, usual.v);
+		limit.v = MAX(limit.v, MAX(usual.v, p->keep.released.v));
 	if (partition_config(p)->learner.v != 0)
 		limit = least(limit, usual);
 	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
@@ -113,6 +114,11 @@ static void truncate_log_of(struct partition *p, bool is_damaged)
 
 void partition_truncate(struct partition *p)
 {
+	uint64_t releases = eraser_log_releases(p->owner->node->eraser);
+
+	if (releases != p->keep.releases)
+		p->keep.released = p->replica.applied;
+	p->keep.releases = releases;
 	truncate_log_of(p, false);
 }
 
