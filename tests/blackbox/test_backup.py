@@ -709,7 +709,7 @@ def test_a_moment_between_backups_that_are_2_gb_apart():
     place.server.admin.add("ann", "secret")
     filler = random_mail(random, 10_000_000)
 
-    def deliver_a_gigabyte():
+    def deliver_a_gigabyte() -> None:
         with imapc.Client(place.server.host, place.server.ports["imap"]) as c:
             c.login("ann", "secret")
             for _ in range(100):

@@ -433,7 +433,7 @@ def test_a_backup_leaves_the_log_to_an_absent_standby(main, standby):
     assert "snapshot installed" not in "".join(standby.logs)
 
 
-def retained_bytes(site):
+def retained_bytes(site: Site) -> float:
     return site.admin.metrics()["tidemark_log_retained_bytes"]
 
 

@@ -93,7 +93,7 @@ def test_the_key_is_changed_under_load(cluster):
 
 @pytest.mark.slow
 def test_more_log_is_retained_only_while_a_replica_is_absent(make_cluster):
-    def retained_bytes():
+    def retained_bytes() -> float:
         return cluster.admin(1).metrics()["tidemark_log_retained_bytes"]
     cluster = make_cluster(partitions=32, env={  # A partition usually retains 8 MiB.
         "TIDEMARK_UNFLUSHED_SECONDS": "1", "TIDEMARK_BULK_FILE_BYTES": "1000000"})
