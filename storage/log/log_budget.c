@@ -108,8 +108,8 @@ static uint64_t part_of_disk(uint64_t disk_bytes, uint64_t other_bytes)
 static struct share find_share(const struct log *l, struct log_cost cost, struct log_cost bounds)
 {
 	struct share share = { UINT64_MAX, UINT64_MAX, 0 };
-	g_autofree uint64_t *row_bytes = g_new(uint64_t, l->partitions);
-	g_autofree uint64_t *entries = g_new(uint64_t, l->partitions);
+	uint64_t *row_bytes = g_new(uint64_t, l->partitions);
+	uint64_t *entries = g_new(uint64_t, l->partitions);
 	uint64_t row_bound = part_of_disk(bounds.disk_bytes, cost.disk_bytes - cost.row_bytes);
 
 	for (partition_id p = { 0 }; p.v < l->partitions; p.v++) {
@@ -126,6 +126,8 @@ static struct share find_share(const struct log *l, struct log_cost cost, struct
 		share.entries = largest_share(entries, l->partitions, bounds.entries);
 	share.excess_file =
 		log_bulk_excess_file(l->chunks, part_of_disk(bounds.disk_bytes, cost.row_bytes));
+	g_free(entries);
+	g_free(row_bytes);
 	return share;
 }
 
