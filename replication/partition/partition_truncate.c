@@ -54,8 +54,9 @@ static bool awaits_replica(const struct partition *p)
 }
 
 /* Returns the last entry that need not be retained for other replicas. A learner gets the usual log
- * despite the budget, or it might need one snapshot after the other. While no replica is absent, all
- * have the applied entries, so the usual log gives way to the compression of the files it pins. */
+ * despite the budget, or it might need one snapshot after the other. While no replica is absent,
+ * all have the applied entries, so the usual log gives way to the compression of the files it
+ * pins. */
 static log_seq replicas_log_limit(const struct partition *p)
 {
 	log_seq usual = log_keep_from(&p->keep, owner_now_ms(p->owner));

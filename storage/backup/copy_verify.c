@@ -196,10 +196,13 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 			     : ERR_CLOSED;
 	if (rc == OK || is_fatal(rc))
 		return rc;
-	if (!is_lost_with_place(s, key))
-		return OK;
 	if (!key_get(key, &parts))
 		return ERR_CORRUPT;
+	/* A later backup may need this snapshot, and would not verify its files again. */
+	if (parts.p.generation != s->rows.p.generation && file != NULL)
+		blame_file(s, place->file);
+	if (parts.p.generation != s->rows.p.generation || !is_lost_with_place(s, key))
+		return OK;
 	g_hash_table_add(s->suspects, g_memdup2(&parts.guid, sizeof(parts.guid)));
 	if (!bulk_place_is_lost(place))
 		blame_file(s, place->file);
@@ -214,10 +217,11 @@ static int verify_chunks(struct verifier *s)
 		struct key lo, hi;
 
 		s->rows = (struct body_rows){ copy->state, NULL, store_pgen(copy->store, p) };
-		struct span first = key_generation(&lo, s->rows.p);
-		int rc = kv_bulk_places(copy->state,
-					(struct kv_range){ first, key_after(&hi, first) },
-					verify_chunk, s);
+		const struct pgen first = { p, 0 }, after = { { (uint16_t)(p.v + 1) }, 0 };
+		int rc = kv_bulk_places(
+			copy->state,
+			(struct kv_range){ key_generation(&lo, first), key_generation(&hi, after) },
+			verify_chunk, s);
 
 		if (is_fatal(rc))
 			return rc;

@@ -403,7 +403,8 @@ int bulk_write(struct bulk *b)
 	return OK;
 }
 
-/* Returns the index of the first needed file that is not below `file`. The caller holds the lock. */
+/* Returns the index of the first needed file that is not below `file`. The caller holds the
+ * lock. */
 static size_t find_needed(const struct bulk *b, uint32_t file)
 {
 	size_t lo = 0;

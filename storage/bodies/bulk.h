@@ -187,8 +187,9 @@ struct bulk_totals bulk_totals(struct bulk *b);
 uint64_t bulk_file_bytes(const struct bulk *b);
 uint64_t bulk_free_bytes(const struct bulk *b); /* of the disk */
 /* Links to all of them but the compressed ones that are being written, in a new directory TO/bulk.
- * Some may grow, but only behind what they have. TO/bulk/sizes says how much of each counts, and when the file was made, since a name may come
- * again ("NAME BYTES NANOSECONDS", one a line; 0: the file system does not say it). */
+ * Some may grow, but only behind what they have. TO/bulk/sizes says how much of each counts, and
+ * when the file was made, since a name may come again ("NAME BYTES NANOSECONDS", one a line; 0: the
+ * file system does not say it). */
 int bulk_link(struct bulk *b, const char *to);
 /* A moment, to compare readers with. */
 uint64_t bulk_now(struct bulk *b);

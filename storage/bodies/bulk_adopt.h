@@ -13,7 +13,8 @@
 struct kv;
 
 /* Gives each chunk whose place is lost or outside of all files its intact record in `file`, if
- * there is one. Flushes the changes, and returns how many there were, or an error. `kv` comes from kv_bulk_new(). */
+ * there is one. Flushes the changes, and returns how many there were, or an error. `kv` comes from
+ * kv_bulk_new(). */
 int bulk_adopt(struct kv *kv, const struct bulk_file *file);
 
 #endif

@@ -30,12 +30,13 @@ static bool is_sparse(const struct choice_rules *rules, const struct file_usage 
 
 static bool is_due(const struct choice_rules *rules, const struct file_usage *u)
 {
-	return rules->empties_landing && u->file.settled && !bulk_is_compressed(u->file.number);
+	return rules->empties_landing && !rules->is_scarce && u->file.settled &&
+	       !bulk_is_compressed(u->file.number);
 }
 
 static bool may_be_merged(const struct choice_rules *rules, const struct file_usage *u)
 {
-	return rules->compresses && !rules->expects_deletions &&
+	return rules->compresses && !rules->expects_deletions && !rules->is_scarce &&
 	       bulk_is_compressed(u->file.number) && u->file.settled && !u->is_stuck &&
 	       !u->is_chosen && u->live_bytes > 0 && u->file.bytes < rules->file_bytes / SHORT_PART;
 }

@@ -32,6 +32,7 @@ struct choice_rules {
 	bool compresses;        /* chunks move into compressed files, and otherwise into state/ */
 	bool empties_landing;   /* all settled landing files are due */
 	bool expects_deletions; /* see bulk_sweep_expect_deletions() */
+	bool is_scarce;         /* the disk is nearly full, so only garbage is worth a move */
 };
 
 /* Sets `is_chosen` for each of the files. */

@@ -6,8 +6,8 @@
  *   BM1  a file has the chunks of one generation of one partition.
  *   BM2  a row changes only if it is still the one that was copied. No other write to a body
  *        happens between that check and the change.
- *   BM3  a copy of the data directory has either all places of a file or not the file, because a
- *        backup verifies each file only once, by its places.
+ *   BM3  a copy of the data directory has either all places of a file or not the file, unless a
+ *        write has failed. A backup verifies each file only once, by its places.
  *
  * Thread: any that may block; one at a time for each mover. */
 #ifndef STORAGE_BODIES_BULK_MOVER_H

@@ -135,9 +135,13 @@ bool bulk_sweep_lacks_room(const struct bulk_sweep *s)
 	return atomic_load(&s->lacks_room);
 }
 
+/* The next pass only counts, so it can remove dead files even if no move would succeed. */
 static void give_up_pass(struct bulk_sweep *s)
 {
 	bulk_mover_discard(s->mover);
+	for (size_t i = 0; i < s->count; i++)
+		s->files[i].moves = false;
+	s->lacks_chunks = s->lacks_chunks || s->passing; /* it has not seen all places */
 	s->passing = false;
 	s->must_retry = true;
 }
@@ -247,7 +251,7 @@ static int keep_unreadable(struct bulk_sweep *s, struct counted *c, struct span 
 	if (error == ERR_CORRUPT && needs_proof(s, c))
 		return 1;
 	/* A trim drops the sectors that it cannot read, although the error may pass. */
-	if (error == ERR_NO_MEMORY || (error == ERR_IO && !awaits_erasure(s, c)))
+	if (error == ERR_NO_MEMORY || (error != ERR_CORRUPT && !awaits_erasure(s, c)))
 		c->error = error;
 	buf_put(&c->kept, p, sizeof(*p));
 	return 0;
@@ -354,6 +358,7 @@ static void choose_files(struct bulk_sweep *s)
 		.compresses = bulk_compresses(s->k->bulk),
 		.empties_landing = s->empties_landing,
 		.expects_deletions = atomic_load(&s->expects_deletions),
+		.is_scarce = atomic_load(&s->hurries),
 	};
 	g_autofree struct file_usage **files = g_new(struct file_usage *, s->count + 1);
 
@@ -403,6 +408,17 @@ static bool is_empty(const struct counted *c)
 	       c->error == OK && c->empty_since == 0;
 }
 
+/* Others need space too, and earlier moves have freed nothing while their files have readers. */
+static uint64_t room_for_moves(const struct bulk_sweep *s)
+{
+	uint64_t room = bulk_free_bytes(s->k->bulk) / 2;
+
+	for (size_t i = 0; i < s->count; i++)
+		if (s->files[i].empty_since != 0)
+			room -= MIN(room, s->files[i].use.file.bytes);
+	return room;
+}
+
 static int end(struct bulk_sweep *s)
 {
 	bool some_empty = false;
@@ -411,7 +427,7 @@ static int end(struct bulk_sweep *s)
 	if (rc < 0)
 		return rc;
 	s->passing = false;
-	s->room = bulk_free_bytes(s->k->bulk) / 2; /* others need some as well */
+	s->room = room_for_moves(s);
 	atomic_store(&s->lacks_room, false);
 	choose_files(s);
 	for (size_t i = 0; i < s->count; i++) {
@@ -438,7 +454,7 @@ static bool has_lacking_chunks(struct bulk_sweep *s, struct counted *c)
 		return false;
 	int rc = bulk_adopt(&s->k->kv, &c->use.file);
 
-	if (rc == 0)
+	if (rc == 0 || (rc == ERR_IO && awaits_erasure(s, c))) /* a bad sector may never heal */
 		return false;
 	if (rc > 0)
 		log_warn("state/ had lost track of stored mail, which was found in bulk/",
@@ -612,7 +628,7 @@ static void begin_erasure(struct bulk_sweep *s, struct bulk_erasure *e)
 {
 	start_over(s);
 	for (size_t i = 0; i < s->count; i++)
-		s->files[i].is_erased = s->files[i].moves = false;
+		s->files[i].is_erased = false;
 	s->last_erased_landing = e->last_file;
 	s->last_erased_compressed = bulk_highest(s->k->bulk);
 	s->spared = e->spared;

@@ -1,12 +1,12 @@
 /* bulk_sweep.h: compresses the landing files of bulk/, and frees the space of deleted chunks.
  *
- * Bodies are deleted as rows of state/, so a *pass* over the remaining places shows how much of each
- * file is still in use. bulk_choice.h then chooses the files to empty, and the next pass moves their
- * chunks into new compressed files, or into state/ while those are not allowed. An empty file is
- * removed when the moves are on the disk (BU2).
+ * Bodies are deleted as rows of state/, so a *pass* over the remaining places shows how much of
+ * each file is still in use. bulk_choice.h then chooses the files to empty, and the next pass moves
+ * their chunks into new compressed files, or into state/ while those are not allowed. An empty file
+ * is removed when the moves are on the disk (BU2).
  *
- * A pass reads all places, so it starts only when 1/BULK_SWEEP_PART of the chunks has changed, or on
- * request. Its cost thus follows the changes.
+ * A pass reads all places, so it starts only when 1/BULK_SWEEP_PART of the chunks has changed, or
+ * on request. Its cost thus follows the changes.
  *
  * A chunk that cannot be read keeps its place and its damaged bytes, and the rest of its file is
  * cut out. Nothing is deleted while state/ has unresolved damage.
@@ -24,8 +24,8 @@ enum { BULK_SWEEP_PART = 128 };
 /* The first argument of these functions comes from kv_bulk_new(). */
 
 /* Takes a short step. Returns 1 if the next one should follow soon, 0 if it should follow in a
- * second, or the disk's error, after which another pass begins later. *ret_bytes is the work that it
- * has done, for throttling. */
+ * second, or the disk's error, after which another pass begins later. *ret_bytes is the work that
+ * it has done, for throttling. */
 int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes);
 /* Makes the next steps empty all settled landing files. bulk_compresses() must be true. */
 void bulk_sweep_compress(struct kv *kv);

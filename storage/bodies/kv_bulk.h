@@ -2,8 +2,8 @@
  *
  * In the flow: flusher -> [places into KV_PLACES, the rest as it is] -> RocksDB; readers <-
  * [bodies, wherever they are]. Whoever asks for KV_BODY gets bytes and sees nothing of places; a
- * chunk that is put with its bytes is stored in KV_BODY itself. If it is large, bulk_convert.h moves
- * it to bulk/ later. Chunks thus move in both directions, and between files (bulk_sweep.h).
+ * chunk that is put with its bytes is stored in KV_BODY itself. If it is large, bulk_convert.h
+ * moves it to bulk/ later. Chunks thus move in both directions, and between files (bulk_sweep.h).
  *
  * A chunk is *lost* if its place is unreadable, or is BULK_PLACE_LOST. It reads as ERR_CORRUPT and
  * counts for kv_has(). Any later put replaces it, because a row in KV_BODY hides the place.

@@ -46,13 +46,11 @@ static bool parse_line(const char *line, struct partition_facts *ret)
 	char *flags;
 	uint64_t count = strtoull(line, &flags, 10);
 
-	bool is_short = strlen(flags) == strlen(" dc\n");
-
-	if (flags == line || (!is_short && strlen(flags) != strlen(" dcb\n")) || flags[0] != ' ')
+	if (flags == line || strlen(flags) != strlen(" dc\n") || flags[0] != ' ')
 		return false;
-	*ret = (struct partition_facts){ count, flags[1] != '.', flags[2] != '.',
-					 is_short ? count > 0 || flags[1] != '.'
-						  : flags[3] != '.' };
+	*ret = (struct partition_facts){ .deleted_accounts = count,
+					 .has_deletion = flags[1] != '.',
+					 .had_copy = flags[2] != '.' };
 	return true;
 }
 
@@ -62,16 +60,26 @@ static void load_facts(struct erase_aside *a)
 	bool is_pending = s->pending != 0 || s->running != 0;
 	FILE *file = fopen(a->path, "re");
 	char line[64];
+	bool is_intact = file != NULL;
 
 	for (unsigned i = 0; i < s->partition_count; i++) {
 		struct partition_facts *p = &a->partitions[i];
 		uint64_t known = (uint64_t)s->partitions[i].deleted_accounts;
 
-		if (file == NULL || fgets(line, sizeof(line), file) == NULL || !parse_line(line, p))
+		if (file == NULL || fgets(line, sizeof(line), file) == NULL ||
+		    !parse_line(line, p)) {
 			*p = (struct partition_facts){ .deleted_accounts = known,
-						       .has_deletion = is_pending && known > 0,
-						       .has_chunks = is_pending || known > 0 };
+						       .has_deletion = is_pending && known > 0 };
+			is_intact = false;
+		}
 		p->had_copy |= has_copy(a, i);
+	}
+	for (unsigned i = 0; i < s->partition_count; i++) {
+		struct partition_facts *p = &a->partitions[i];
+		int flag = is_intact ? fgetc(file) : EOF;
+
+		p->has_chunks = flag == 'b' || p->has_deletion ||
+				(flag != '.' && (is_pending || p->deleted_accounts > 0));
 	}
 	if (file != NULL)
 		(void)fclose(file);
@@ -84,10 +92,12 @@ static void save_facts(struct erase_aside *a)
 	for (unsigned i = 0; i < a->state->partition_count; i++) {
 		const struct partition_facts *p = &a->partitions[i];
 
-		buf_printf(&text, "%" PRIu64 " %c%c%c\n", p->deleted_accounts,
-			   p->has_deletion ? 'd' : '.', p->had_copy ? 'c' : '.',
-			   p->has_chunks ? 'b' : '.');
+		buf_printf(&text, "%" PRIu64 " %c%c\n", p->deleted_accounts,
+			   p->has_deletion ? 'd' : '.', p->had_copy ? 'c' : '.');
 	}
+	for (unsigned i = 0; i < a->state->partition_count; i++)
+		buf_putc(&text, a->partitions[i].has_chunks ? 'b' : '.');
+	buf_putc(&text, '\n');
 	a->is_saved = file_replace(a->path, text.at, text.bytes) == OK;
 	buf_free(&text);
 }
@@ -152,6 +162,12 @@ void erase_aside_suspect(struct erase_aside *a, partition_id p)
 	assert(p.v < a->state->partition_count);
 	if (a->partitions[p.v].deleted_accounts > 0)
 		set_flag(a, &a->partitions[p.v].has_chunks, true);
+}
+
+void erase_aside_note_unreadable(struct erase_aside *a, partition_id p)
+{
+	assert(p.v < a->state->partition_count);
+	set_flag(a, &a->partitions[p.v].has_chunks, true);
 }
 
 /* A crash can lose the record of deleted messages, whereas each start counts the accounts. */

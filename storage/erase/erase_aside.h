@@ -12,10 +12,13 @@
  * until the operator or aside_keeper.h deletes it.
  *
  * DIR/erasure-partitions has a line for each partition, for use after a restart: the
- * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, "c" for a
- * copy that an item may contain, and "b" if its compressed files in bulk/ may have chunks to erase;
- * "." means no. Without a valid line, every deletion counts as not erased while the eraser has any
- * pending, and always for bulk/.
+ * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, and "c"
+ * for a copy that an item may contain; "." means no. Without a valid line, every deletion counts as
+ * not erased while the eraser has any pending.
+ *
+ * A last line has a character for each partition: "b" if its compressed files in bulk/ may have
+ * chunks to erase, and otherwise ".". Releases before 0.15.0 drop that line. Without it, "b"
+ * applies to each partition that has had a deletion.
  *
  * Thread: the eraser's. */
 #ifndef STORAGE_ERASE_ERASE_ASIDE_H
@@ -41,6 +44,8 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 void erase_aside_note_messages(struct erase_aside *a);
 /* Records that the partition has gained or lost rows, which may belong to any deleted account. */
 void erase_aside_suspect(struct erase_aside *a, partition_id p);
+/* Records that the partition's deleted accounts cannot be counted. */
+void erase_aside_note_unreadable(struct erase_aside *a, partition_id p);
 
 /* Replaces *ret with the partitions whose compressed files have nothing to erase. */
 void erase_aside_list_spared(const struct erase_aside *a, struct partition_set *ret);

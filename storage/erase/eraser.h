@@ -55,8 +55,8 @@ int64_t erasure_history_seconds(const struct erasure_settings *s);
 
 /* ---- life; thread: main ---- */
 
-/* The arguments stay valid until eraser_stop(), and the last two until db_close(). `protocol` is the version
- * for which the cluster is finalized. Never NULL. */
+/* The arguments stay valid until eraser_stop(), and the last two until db_close(). `protocol` is
+ * the version for which the cluster is finalized. Never NULL. */
 struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber *scrubber,
 			  const char *dir, const _Atomic unsigned *protocol);
 void eraser_configure(struct eraser *e, const struct erasure_settings *s);

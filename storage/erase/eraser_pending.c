@@ -98,8 +98,10 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 	if (rc == OK)
 		rc = store_applied(s, id, &applied);
 	store_snapshot_close(&s);
-	if (rc != OK)
+	if (rc != OK) {
+		erase_aside_note_unreadable(e->aside, id);
 		return;
+	}
 	bool is_replaced = generation != known->generation;
 	bool is_rolled_back = applied.seq.v > 0 && applied.seq.v < known->collected_seq;
 

@@ -58,8 +58,8 @@ struct eraser {
 	uint64_t round;
 	bool *is_unchecked; /* by partition: it was not compared with the file yet */
 	bool *lost_account; /* by partition: deletions.h has reported the deletion and its time */
-	bool *must_recount; /* by partition: its rows may lack an account that deletions.h has missed */
-	struct buf saved; /* the contents of the file */
+	bool *must_recount; /* by partition: deletions.h may have missed a deletion */
+	struct buf saved;   /* the contents of the file */
 	uint64_t next_save_ms;
 	struct reclaimer reclaimer;
 };

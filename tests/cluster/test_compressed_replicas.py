@@ -3,7 +3,7 @@ import random
 
 import pytest
 
-from lib.bitflips import append_all, bodies, files, flip_anywhere, flip_in_mail, scrub
+from lib.bitflips import append_all, files, flip_anywhere, flip_in_mail, scrub
 from lib.compressed import (AS_RELEASED, LIMIT_SECONDS, NEVER, SOON, await_compression, bytes_in,
                             wordy_mail)
 from lib.lost_bodies import erase

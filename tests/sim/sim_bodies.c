@@ -3,8 +3,8 @@
  *
  *	sim_bodies [--seeds A..B] [--mistake NAME]
  *
- * A client puts and deletes chunks between their steps, and their steps run between the lookups of a
- * read. Writes fail, the power fails, state/ is rebuilt or replaced by an old copy, and erasures
+ * A client puts and deletes chunks between their steps, and their steps run between the lookups of
+ * a read. Writes fail, the power fails, state/ is rebuilt or replaced by an old copy, and erasures
  * run. Each read must match a model. In the end, all large chunks must be compressed. */
 #include "tests/sim/lib/sim_disk.h"
 #include "tests/sim/lib/sim_seeds.h"
@@ -336,8 +336,11 @@ static void erase_first_partition(void)
 	(void)bulk_convert_pause(sim.conversion);
 	release_landing_files();
 	partition_set_add(&e.spared, 1);
-	for (unsigned i = 0; rc != 0 && i < ERASURE_STEPS && !sim_disk_is_dead(sim.disk); i++)
+	for (unsigned i = 0; rc != 0 && i < ERASURE_STEPS && !sim_disk_is_dead(sim.disk); i++) {
 		rc = bulk_sweep_erase(sim.kv, &e);
+		if (rc == ERR_WOULD_WAIT) /* the disk was full */
+			release_landing_files();
+	}
 	if (rc != 0 && !fail("an erasure does not end", 0))
 		return;
 	size_t count = bulk_files(sim.bulk, &files);

@@ -547,6 +547,41 @@ START_TEST(nothing_is_deleted_while_the_store_is_in_doubt)
 }
 END_TEST
 
+static bool is_open(void *data)
+{
+	(void)data;
+	return true;
+}
+
+static int find_no_space(void *data)
+{
+	(void)data;
+	return ERR_NO_SPACE;
+}
+
+START_TEST(a_dead_file_is_removed_although_no_move_succeeds)
+{
+	static const struct compression_gate gate = { is_open, find_no_space, NULL };
+	struct node n = { .dir = dir_make() };
+
+	node_open(&n);
+	for (uint32_t i = 1; i < 10; i++)
+		put(&n, i, true);
+	restart(&n);
+	put(&n, 10, true);
+	restart(&n);
+	bulk_set_gate(n.bulk, &gate);
+	for (uint32_t i = 2; i <= 10; i++) {
+		drop(&n, i);
+		for (unsigned k = 0; i >= 9 && k < 4 * PASS_STEPS; k++)
+			sweep(&n);
+	}
+	ck_assert_uint_eq(files_of(&n), 1);
+	ck_assert_int_eq(read_body(&n, 1), OK);
+	node_end(&n);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("bulk");
@@ -567,6 +602,7 @@ int main(void)
 	tcase_add_test(t, a_reused_number_hides_nothing_from_an_erasure);
 	tcase_add_loop_test(t, any_put_replaces_a_lost_chunk, 0, 2);
 	tcase_add_test(t, nothing_is_deleted_while_the_store_is_in_doubt);
+	tcase_add_test(t, a_dead_file_is_removed_although_no_move_succeeds);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

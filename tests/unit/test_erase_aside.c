@@ -3,6 +3,8 @@
 
 #include "storage/erase/erase_aside.h"
 
+#include <glib.h>
+
 /* Returns true if the item blocks the erasure after a pass. */
 static bool blocks_after_pass(struct erase_aside *a, const struct aside_item *item,
 			      int64_t due_until)
@@ -76,6 +78,47 @@ START_TEST(a_pass_deletes_no_item)
 }
 END_TEST
 
+/* Returns a bit for each partition that an erasure of bulk/ spares after a start. */
+static unsigned spared_after_start(const char *dir, const struct erasure_state *state)
+{
+	struct erase_aside *a = erase_aside_new(dir, true, state);
+	struct partition_set spared;
+
+	erase_aside_list_spared(a, &spared);
+	erase_aside_free(a);
+	return spared.bits[0];
+}
+
+START_TEST(only_partitions_without_unerased_accounts_are_spared)
+{
+	struct fixture_dir d = dir_make();
+	struct erasure_partition partitions[3] = { { .deleted_accounts = 1 },
+						   { .deleted_accounts = 1 } };
+	struct erasure_state state = { .partition_count = 3, .partitions = partitions };
+	struct erase_aside *a = erase_aside_new(d.path, true, &state);
+	struct bulk_erasure pass = { 0 };
+	g_autofree char *path = g_build_filename(d.path, "erasure-partitions", NULL);
+	g_autofree char *text = NULL;
+
+	ck_assert_uint_eq(spared_after_start(d.path, &state), 4);
+	partition_set_add(&pass.lacking, 1);
+	erase_aside_note_swept(a, &pass);
+	(void)erase_aside_update(a, 0);
+	ck_assert_uint_eq(spared_after_start(d.path, &state), 5);
+	erase_aside_note_unreadable(a, (partition_id){ 2 });
+	(void)erase_aside_update(a, 0);
+	ck_assert_uint_eq(spared_after_start(d.path, &state), 1);
+
+	/* Release 0.14.0 reads the first three lines, and writes only those. */
+	ck_assert(g_file_get_contents(path, &text, NULL, NULL));
+	ck_assert_str_eq(text, "1 ..\n1 ..\n0 ..\n.bb\n");
+	ck_assert(g_file_set_contents(path, text, (gssize)strlen(text) - 4, NULL));
+	ck_assert_uint_eq(spared_after_start(d.path, &state), 4);
+	erase_aside_free(a);
+	dir_remove(&d);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("erase_aside");
@@ -84,6 +127,7 @@ int main(void)
 	tcase_add_test(t, skipped_account_ids_are_no_deletion);
 	tcase_add_test(t, without_a_copy_discarded_changes_block_nothing_until_they_are_due);
 	tcase_add_test(t, a_pass_deletes_no_item);
+	tcase_add_test(t, only_partitions_without_unerased_accounts_are_spared);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

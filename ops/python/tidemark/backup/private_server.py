@@ -73,8 +73,9 @@ def configure(folder: str, data: str, port: int, cold: dict[str, Any]) -> tuple[
                    "imaps": {"listen": []}, "lmtp": {"listen": []}, "search": {"index": False},
                    "standby": {"listen": []},
                    "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"},
-                   "erasure": {"deadline": "0"}, **({"cold": cold} if cold else {})}, f,
-                  ensure_ascii=False)
+                   # The files are hard links, so their compression would only fill the disk.
+                   "erasure": {"deadline": "0", "rate": "1K"},
+                   **({"cold": cold} if cold else {})}, f, ensure_ascii=False)
     return path, admin
 
 
