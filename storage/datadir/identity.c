@@ -427,8 +427,8 @@ int identity_leave(const char *dir, const struct db_identity *id, struct buf *wh
 	memcpy(own.cluster + lineage, id->cluster + lineage, sizeof(own.cluster) - lineage);
 	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
 
-	if (rc == OK) /* the data keeps its formats */
-		rc = write_with_protocol(path, &own, protocol_in(text));
+	if (rc == OK || rc == ERR_NOT_FOUND) /* the data, if there is any, keeps its formats */
+		rc = write_with_protocol(path, &own, rc == OK ? protocol_in(text) : 0);
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path, why_not(rc));
 	for (size_t i = 0; rc == OK && i < sizeof(others) / sizeof(others[0]); i++)
