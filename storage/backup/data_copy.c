@@ -460,7 +460,6 @@ uint64_t data_copy_count(struct data_copy *c)
 	return count;
 }
 
-/* Each copy starts by removing the previous one. */
 bool data_copy_exists(struct data_copy *c)
 {
 	(void)pthread_mutex_lock(&c->lock);
@@ -469,6 +468,7 @@ bool data_copy_exists(struct data_copy *c)
 	return exists;
 }
 
+/* Each copy starts by removing the previous one. */
 bool data_copy_are_removed(struct data_copy *c, uint64_t count)
 {
 	(void)pthread_mutex_lock(&c->lock);

@@ -33,7 +33,8 @@ STOPS = ("log.write", "marks.write", "marks.sync", "bulk.write")
 def test_every_point_has_a_case():
     with open(os.path.join(ROOT, "storage", "base", "crash_point.c")) as f:
         text = re.search(r"fault_point_names\[\] = \{(.*?)\};", f.read(), re.S).group(1)
-    assert {n for n in re.findall(r'"([a-z.-]+)"', text)} - {"test.fault"} == {n for n, _ in CASES}
+    elsewhere = {"test.fault", "compress.write"}  # tests/sim/sim_bodies.c has the second
+    assert set(re.findall(r'"([a-z.-]+)"', text)) - elsewhere == {n for n, _ in CASES}
 
 
 @pytest.mark.parametrize("point,how", FIRST)

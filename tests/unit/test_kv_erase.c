@@ -91,7 +91,7 @@ static void reclaim(struct kv *kv)
 	struct kv_erasure e = { 0 };
 	int rc;
 
-	while ((rc = kv_rocksdb_reclaim(kv, &e)) != 0)
+	while ((rc = kv_rocksdb_reclaim(kv, &e, false)) != 0)
 		ck_assert(rc > 0 || rc == ERR_BUSY);
 	buf_free(&e.next);
 }
