@@ -5,12 +5,11 @@
 static const struct option rows[] = {
 	{ "retained-log", OPTION_NUMBER, AT(retained_log_percent), .min = 1, .max = 50,
 	  .preset = "5", .reloadable = true,
-	  .doc = "Percentage of the free disk space that the log may occupy, including its files "
-		 "in "
-		 "bulk/. The node retains it for an absent standby, for absent replicas and for "
-		 "the next backup, which gets at least 512M. Whatever the disk, it retains no more "
-		 "than two million entries and 4G in log/, which bounds its memory and the time of "
-		 "a start." },
+	  .doc = "Percentage of the free disk space that the log may occupy, including its "
+		 "files in bulk/. The node retains it for an absent standby, for absent replicas "
+		 "and for the next backup, which gets at least 512M. Whatever the disk, it retains "
+		 "no more than two million entries and 4G in log/, which bounds its memory and the "
+		 "time of a start." },
 	{ "erasure.deadline", OPTION_DURATION, AT(erasure.deadline_ms),
 	  .max = UINT64_C(3650) * 86400000, .preset = "30d", .reloadable = true,
 	  .equal = EQUAL_VALUE,
