@@ -20,7 +20,7 @@ class Admin:
 
 
 def test_it_waits_until_the_server_has_recovered():
-    assert node.state_of(Admin("recovering", "starting", "")) == node.State(2, "", [3])
+    assert node.state_of(Admin("recovering", "starting", "")) == node.State([1, 5], "", [3])
 
 
 def test_damaged_partitions_are_told():
@@ -37,4 +37,4 @@ def test_a_partition_that_may_be_rolled_back_is_not_trusted():
     report = {"node": 1, "why": "", "elsewhere": [],
               "partitions": [{"id": 0, "learner": 0, "awaited": [2], "why": "waits for node 2"}]}
     admin = SimpleNamespace(ask=lambda method, page: report)
-    assert node.state_of(admin) == node.State(1, "waits for node 2", [])
+    assert node.state_of(admin) == node.State([0], "waits for node 2", [])
