@@ -246,7 +246,7 @@ def test_a_switch_repairs_the_copy_and_names_what_both_sites_have_lost(main, sta
 def test_a_switch_names_a_body_that_was_lost_before_the_standby_joined(main, make_site):
     lost = store(main, "bob", LARGE)
     restart(main)
-    flip_in_mail(main.data, "bulk/*.bulk", lost[0])
+    flip_in_mail(main.data, "bulk/*", lost[0])
     standby = make_site().join(main.admin, [main.link]).start()
     standby.wait_synced()
     assert [m["account"] for m in take_over(standby, "switch")["unreadable"]] == ["bob"]
@@ -256,7 +256,7 @@ def test_a_switch_names_a_body_that_was_lost_before_the_standby_joined(main, mak
 def test_a_switch_verifies_the_newest_bodies_after_the_main_site_has_stopped(main, standby):
     def damage_once_stopped():
         if not damaged and main.status()["main_site"] == "stopped":
-            damaged.append(flip_in_mail(standby.data, "bulk/*.bulk", stored[0]))
+            damaged.append(flip_in_mail(standby.data, "bulk/*", stored[0]))
     standby.stop()
     stored, damaged = store(main, "ann", LARGE), []
     main.link.before_piece = damage_once_stopped
@@ -270,7 +270,7 @@ def test_a_switch_that_cannot_repair_the_copy_leaves_the_main_site_active(main, 
     stored = store(main, "ann", LARGE)
     standby.wait_synced()
     standby.stop()
-    flip_in_mail(standby.data, "bulk/*.bulk", stored[0])
+    flip_in_mail(standby.data, "bulk/*", stored[0])
     main.link.breaks_after = 50000  # less than a chunk
     done = standby.act("switch", TIDEMARK_SWITCH_MILLISECONDS="2000")
     assert done.returncode == 1 and "has not changed the main site" in done.stderr
@@ -638,7 +638,7 @@ def test_the_main_site_repairs_bodies_when_its_standby_returns(main, standby):
     standby.wait_synced()
     standby.stop()
     restart(main)
-    flip_in_mail(main.data, "bulk/*.bulk", stored[0])
+    flip_in_mail(main.data, "bulk/*", stored[0])
     flip_in_mail(main.data, "state/*.blob", stored[1])
     text, _ = scrub(main.admin, "--now", code=3)
     assert "the standby is unreachable" in text and "no other replica" not in text
@@ -656,7 +656,7 @@ def test_a_body_that_both_sites_have_lost_does_not_stop_other_repairs(main, stan
     write_to_files(main.admin)
     standby.stop()
     for site, message in ((standby, stored[0]), (main, stored[0]), (main, stored[1])):
-        flip_in_mail(site.data, "bulk/*.bulk", message)
+        flip_in_mail(site.data, "bulk/*", message)
     standby.start().wait_synced()
     _, [report] = scrub(main.admin, "--now", code=3)
     assert [message["uid"] for message in report["affected"]] == [1]

@@ -115,7 +115,7 @@ def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     await_members(cluster, 3, without=former)
     for n in cluster.others(former):
         write_to_files(cluster.admin(n))
-        flip_in_mail(cluster.data(n), "*/*.b[lu]*", cluster.mails[2])
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[2])
     cluster.start(former)
     cluster.wait_for_log(former, lambda log: log.count("surplus replica deleted") > dropped,
                          LIMIT_SECONDS, "dropped")

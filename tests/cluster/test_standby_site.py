@@ -147,7 +147,7 @@ def test_all_nodes_repair_a_body_that_only_the_standby_has(sites):
     for node in cluster.ids():
         write_to_files(cluster.admin(node))
     for node in cluster.ids():
-        flip_in_mail(cluster.data(node), "bulk/*.bulk", stored[0])
+        flip_in_mail(cluster.data(node), "bulk/*", stored[0])
     scrub(cluster.admin(1), "--now")
     assert all(cluster.admin(n).metrics()["tidemark_scrub_repaired_total"] for n in cluster.ids())
     assert bodies(cluster.connect(1, account)) == stored
@@ -166,7 +166,7 @@ def test_a_switch_waits_for_the_node_that_may_have_the_last_copy(sites, copy):
     standby.wait_synced()
     assert standby.stop() == 0
     for data in standby.data, *map(cluster.data, (1, 2) if copy == "intact" else (1, 2, 3)):
-        flip_in_mail(data, "bulk/*.bulk", stored[0])
+        flip_in_mail(data, "bulk/*", stored[0])
     done = standby.act("switch", TIDEMARK_SWITCH_MILLISECONDS="2000")
     assert done.returncode == 1 and "any node that is down" in done.stderr, done
     assert "has not changed the main site" in done.stderr
