@@ -132,9 +132,9 @@ def test_the_space_of_expunged_messages_returns(node):
 
 def move_into_state(node):
     restart(node, AS_RELEASED)
-    await_compression(node.admin)
+    wait_until(lambda: not bytes_in(node.data, "bulk/*"), LIMIT, 0.2)
     assert node.stop() == 0
-    assert not bytes_in(node.data, "bulk/*") and minimum_protocol(node) is None
+    assert minimum_protocol(node) is None
 
 
 @pytest.mark.parametrize("release", [pytest.param(None, marks=pytest.mark.ci),
@@ -164,8 +164,8 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
 
 
 @pytest.mark.slow
-def test_the_conversion_fits_on_a_disk_that_is_85_percent_full(node):
-    """The reserve takes a sixteenth of such a small disk, and counts as free."""
+def test_the_conversion_needs_less_free_space_than_its_result(node):
+    """Half of the free space must still hold a blob file, of up to 64 MiB."""
     try:
         disk = disks.SmallDisk(node.data)
     except OSError as e:
@@ -180,9 +180,10 @@ def test_the_conversion_fits_on_a_disk_that_is_85_percent_full(node):
         assert node.stop() == 0
         os.remove(os.path.join(node.data, "reserve"))
         in_state = bytes_in(node.data, "state/*")
-        disk.narrow(int(in_state / 0.75 * 0.25))
+        disk.narrow(260 << 20)
         restart(node, SOON)
-        node.wait_log(CONVERTED, 900)
+        node.wait_log(CONVERTED, LIMIT)
+        assert bytes_in(node.data, "bulk/*") > 260 << 20
         assert bytes_in(node.data, "state/*") < in_state / 20
         assert not [line for line in node.logs if "level=error" in line]
         for i, name in enumerate(names):
