@@ -1,5 +1,6 @@
 #include "storage/bodies/bulk.h"
 
+#include "storage/base/bisect.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
@@ -407,17 +408,11 @@ int bulk_write(struct bulk *b)
  * lock. */
 static size_t find_needed(const struct bulk *b, uint32_t file)
 {
-	size_t lo = 0;
+	struct bisect search = bisect_all(b->needed_count);
 
-	for (size_t hi = b->needed_count; lo < hi;) {
-		size_t middle = lo + (hi - lo) / 2;
-
-		if (b->needed[middle] < file)
-			lo = middle + 1;
-		else
-			hi = middle;
-	}
-	return lo;
+	while (bisect_next(&search))
+		bisect_go(&search, b->needed[search.at] < file);
+	return search.lo;
 }
 
 static bool is_needed(const struct bulk *b, uint32_t file)

@@ -87,7 +87,7 @@ static uint64_t unchanged_ms(struct unchanged *u, uint64_t value, uint64_t now_m
 	return now_ms - u->since_ms;
 }
 
-/* Returns true each time that the condition has held for so long. */
+/* Returns true each time that the condition has held for `after_ms`. */
 static bool is_overdue(struct unchanged *u, bool holds, uint64_t now_ms, uint64_t after_ms)
 {
 	if (unchanged_ms(u, holds, now_ms) < after_ms || !holds)
