@@ -108,7 +108,9 @@ class External:
         self.password = config.getoption("--password")
 
 
-@pytest.fixture(scope="session")
+# With TIDEMARK_COLD, even an idle server scans all its mail five times a second. After a session's
+# mail, those scans would take the CPU time of the tests.
+@pytest.fixture(scope="module" if os.environ.get("TIDEMARK_COLD") else "session")
 def server(request):
     if request.config.getoption("--server"):
         yield External(request.config)
