@@ -202,8 +202,9 @@ class Server:
             return ""
         self.env.setdefault("TIDEMARK_AWAIT_PACKING_MILLISECONDS", "5000")
         few = "partitions" not in self.extra + " ".join(self.args)  # Each is scanned in each round.
+        # A round counts as a day, so by default a backup would lose its packs after six seconds.
         return "partitions: 8\n" * few + cold_section(
-            {"main": shared_store()}, cache=0, bandwidth=0,
+            {"main": shared_store()}, cache=0, bandwidth=0, keep="3650d",
             test={"round": "200ms", "min-age": 0, "min-size": 0})
 
     def command(self):
