@@ -587,6 +587,9 @@ def test_the_accounts_with_a_role_are_listed(site):
     own = console(site).login("d@" + domain, "pw").get("/accounts?with_role=true")
     assert [a["name"] for a in own["accounts"]] == list(roles)
     printed = tool(site, "account", "list", "--with-role", "--domain", domain)
-    assert json.loads(printed.stdout) == own
+    both = own, json.loads(printed.stdout)
+    for account in both[0]["accounts"] + both[1]["accounts"]:
+        account.pop("last_login", None)  # It is written in the background.
+    assert both[0] == both[1]
     assert "domain-admin" in "".join(table.lines(Terminal(io.StringIO()), own))
     assert "--with-role is valid only" in tool(site, "account", "show", "x", "--with-role").stderr
