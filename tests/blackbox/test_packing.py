@@ -26,6 +26,8 @@ def mock(tmp_path):
 @pytest.fixture
 def node():
     n = Node()
+    # While the indexer reads a packed body, that is in memory, and would count as local.
+    n.env["TIDEMARK_INDEX_QUIET_MILLISECONDS"] = str(60 * 60 * 1000)
     try:
         yield n.start_with_account()
         assert n.stop() == 0, n.log_tail()
@@ -179,7 +181,6 @@ def test_draining_brings_all_mail_back(node, mock, tmp_path, via_second_store):
         if via_second_store:
             node.configure(stores | {"second": second.store}, keep="1d")
             wait_until(lambda: not pack_objects(mock))
-            wait_packed(node.admin, mails)  # in between, the bodies are local
             assert local_messages(node, second) == [] and bodies(node.connect()) == mails
             stores["second"] = second.store | {"drain": True}
         node.configure(stores, keep="1d")
