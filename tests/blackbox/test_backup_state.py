@@ -1,9 +1,11 @@
 """What ops/backup asks a server before it saves anything."""
+from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
 
 from tidemark.backup import node
+from tidemark.backup.vault import Vault
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -38,3 +40,9 @@ def test_a_partition_that_may_be_rolled_back_is_not_trusted():
               "partitions": [{"id": 0, "learner": 0, "awaited": [2], "why": "waits for node 2"}]}
     admin = SimpleNamespace(ask=lambda method, page: report)
     assert node.state_of(admin) == node.State([0], "waits for node 2", [])
+
+
+def test_several_nodes_begin_a_backup_directory_concurrently(tmp_path):
+    with ThreadPoolExecutor(8) as pool:
+        for i in range(100):
+            list(pool.map(Vault.make, [Vault(tmp_path / str(i))] * 8))

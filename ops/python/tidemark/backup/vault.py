@@ -22,6 +22,7 @@ import hashlib
 import json
 import os
 import re
+import secrets
 import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
@@ -111,13 +112,15 @@ def sync_directory(path: str) -> None:
         os.close(fd)
 
 
-def write_text(path: str, text: str) -> None:
-    """All of it, or what was there before."""
-    with open(path + ".new", "w", encoding="utf-8") as f:
+def write_text(path: str, text: str, is_shared: bool = False) -> None:
+    """Leaves all of the text, or what was there before. If the file `is_shared` with other writers,
+    each needs its own temporary file, or one could rename what another has only just created."""
+    temporary = path + ".new" + ("." + secrets.token_hex(8) if is_shared else "")
+    with open(temporary, "w", encoding="utf-8") as f:
         f.write(text)
         f.flush()
         os.fsync(f.fileno())
-    os.replace(path + ".new", path)
+    os.replace(temporary, path)
     sync_directory(os.path.dirname(path))
 
 
@@ -424,13 +427,13 @@ class Vault:
             os.makedirs(self.path, exist_ok=True)
             names = set(os.listdir(self.path))
             if "format" not in names:
-                if names - {"lost+found", "format.new"}:
+                if any(name != "lost+found" and not name.startswith("format.new")
+                       for name in names):
                     raise Trouble("%s is not a backup directory and is not empty; choose a new or "
                                   "empty directory"
                                   % self.path)
                 os.chmod(self.path, 0o700)
-                with suppress(FileNotFoundError):  # another node makes it at this very moment
-                    write_text(form, FORMAT)
+                write_text(form, FORMAT, is_shared=True)
         except OSError as e:
             raise Trouble("cannot write to %s: %s" % (self.path, e.strerror)) from e
         self.open()

@@ -60,7 +60,7 @@ def origin_of(share: Share) -> str:
     path = os.path.join(share.path, ORIGIN_FILE)
     if not read(path):
         try:
-            write_text(path, secrets.token_hex(8) + "\n")
+            write_text(path, secrets.token_hex(8) + "\n", is_shared=True)
         except OSError as e:
             say("warning: old snapshots are kept, because %s cannot be written: %s"
                 % (path, e.strerror))
