@@ -275,6 +275,7 @@ static void advance_switch(struct world *w, struct standby *s)
 {
 	Tm__SitePhase next;
 
+	assert(s->point != NULL);
 	s->has_taken_over = standby_switch_is_done(s->point, &next);
 	if (s->has_taken_over)
 		return;
@@ -387,16 +388,19 @@ static void fetch_entries(struct world *w, struct standby *s, unsigned p)
 static void check_promotion(struct world *w, const struct standby *s)
 {
 	for (unsigned p = 0; p < PARTITIONS; p++) {
-		expect(w, s->applied[p]->committed_ms != 0, "an entry was never committed");
+		const struct entry *applied = s->applied[p];
+
+		assert(applied != NULL);
+		expect(w, applied->committed_ms != 0, "an entry was never committed");
 		if (w->has_lost && w->scenario == ROLLBACK)
 			continue; /* the main site itself is inconsistent */
-		for (const struct entry *e = s->applied[p]; e != NULL; e = e->previous)
+		for (const struct entry *e = applied; e != NULL; e = e->previous)
 			expect(w,
 			       e->cause == NULL ||
 				       includes(s->applied[e->cause->partition], e->cause),
 			       "a step of a move or a rename lacks the step before it");
 		for (const struct entry *e = w->leaders[p].committed;
-		     e->pos.seq.v > s->applied[p]->pos.seq.v; e = e->previous)
+		     e->pos.seq.v > applied->pos.seq.v; e = e->previous)
 			expect(w, e->committed_ms >= s->point->time_ms,
 			       "a change from before the printed time is missing");
 	}
