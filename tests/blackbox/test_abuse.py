@@ -547,7 +547,7 @@ def test_unfinished_commands_of_an_account_share_their_memory(server, connect, n
     mail = simple_mail(subject="one of many")
     piece = b" {%d+}\r\n" % len(mail) + mail
     greedy, modest = new_account(), new_account()
-    clients = [connect(greedy) for _ in range(7)]
+    clients = [connect(greedy) for _ in range(10)]  # Each may have 1,900 messages left unparsed.
     for c in clients:
         c.send_raw(b"x APPEND INBOX" + piece * 9000)
     assert connect(modest).cmd(b"APPEND INBOX" + piece * 1500).ok
