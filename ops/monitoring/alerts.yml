@@ -668,27 +668,36 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkversionsdiffer
           procedure_url: file:///usr/share/doc/tidemark/docs/upgrade.md#a-cluster
 
-      # tidemark-backup.timer makes a backup every hour. Standalone servers and releases before
-      # 0.15.0 report no partitions, so a job with such a node is judged node by node.
+      # tidemark-backup.timer makes a backup every hour. While a partition lacks one, the alert fires
+      # for the nodes whose backup is old, or for all nodes if there is no such node. Standalone
+      # servers and releases before 0.15.0 report no partitions, so a job with such a node is judged
+      # node by node.
       - alert: TidemarkBackupOld
         expr: >-
-          count by (job) (time() - max by (job, partition)
-          (max_over_time(tidemark_backup_partition_time_seconds[3h])) > 3 * 3600)
-          unless on (job) (tidemark_backup_time_seconds
+          time() - tidemark_backup_time_seconds > 3 * 3600
+          and on (job) (time() - max by (job, partition)
+          (max_over_time(tidemark_backup_partition_time_seconds[3h])) > 3 * 3600
+          or tidemark_backup_time_seconds
           unless on (job, instance) tidemark_backup_partition_time_seconds)
-          or time() - tidemark_backup_time_seconds > 3 * 3600
-          and on (job) (tidemark_backup_time_seconds
+          or time() - tidemark_backup_time_seconds
+          and on (job) (time() - max by (job, partition)
+          (max_over_time(tidemark_backup_partition_time_seconds[3h])) > 3 * 3600)
+          unless on (job) (time() - tidemark_backup_time_seconds > 3 * 3600
+          or tidemark_backup_time_seconds
           unless on (job, instance) tidemark_backup_partition_time_seconds)
         for: 30m
         labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
           summary: >-
-            {{ if $labels.instance }}Node {{ $labels.instance }} has not been backed up in the last
-            three hours{{ else }}{{ $value }} partitions have no backup from the last three
-            hours:{{ range $i, $p := printf "time() - max by (partition)
-            (max_over_time(tidemark_backup_partition_time_seconds{job=%q}[3h])) > 3 * 3600"
-            $labels.job | query | sortByLabel "partition" }}{{ if lt $i 20 }}
-            {{ $p.Labels.partition }}{{ else if eq $i 20 }} ...{{ end }}{{ end }}{{ end }}
+            {{ if gt $value 10800.0 }}Node {{ $labels.instance }} has not been backed up in the last
+            three hours{{ else }}The backup of node {{ $labels.instance }} does not cover the
+            cluster{{ end }}{{ range $i, $p := printf "time() - max by (partition)
+            (max_over_time(tidemark_backup_partition_time_seconds{job=%[1]q}[3h])) > 3 * 3600
+            unless on () (tidemark_backup_time_seconds{job=%[1]q}
+            unless on (job, instance) tidemark_backup_partition_time_seconds)"
+            $labels.job | query | sortByLabel "partition" }}{{ if eq $i 0 }}; partitions without a
+            backup:{{ end }}{{ if lt $i 20 }}
+            {{ $p.Labels.partition }}{{ else if eq $i 20 }} ...{{ end }}{{ end }}
           condition: >-
             A partition has no complete backup of a current replica from the last three hours. While
             a node is older than 0.15.0, every node needs a backup.

@@ -224,21 +224,29 @@ def test_each_alert_rings_when_it_should(tmp_path):
     assert r.returncode == 0, r.stdout + r.stderr
 
 
-def test_the_backup_alert_names_what_lacks_a_backup(tmp_path):
-    cases = [(backups([8, 5, 0], [0, 0, 0]), {},
-              "2 partitions have no backup from the last three hours: 1 2"),
-             (backups([8, 8], 5), {"instance": "1"},
-              "Node 1 has not been backed up in the last three hours")]
+def test_the_backup_alert_has_the_labels_of_a_node_and_names_what_lacks_a_backup(tmp_path):
+    """Routes, silences and inhibitions match `instance`, and any other label of the target."""
+    old = "Node %d has not been backed up in the last three hours"
+    partial = "The backup of node %d does not cover the cluster"
+    lacking = "; partitions without a backup: 1 2"
+    cases = [(backups([8, 5, 0], [0, 0, 0]), {1: old + lacking}),
+             (backups([5, 5], [0, 0]), dict.fromkeys((0, 1), old + lacking.replace("1 2", "0 1"))),
+             (backups([8, 5, 0], [8, 0, 0]), dict.fromkeys((0, 1), partial + lacking)),
+             (backups([8, 8], [0, 0]), {}),
+             (backups([8, 0], 5), {1: old})]
     with open(ALERTS) as f:
         rule, = [r for r in yaml.safe_load(f)["groups"][0]["rules"]
                  if r.get("alert") == "TidemarkBackupOld"]
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"rule_files": [ALERTS], "evaluation_interval": "30m", "tests": [
-        {"interval": "1m", "input_series": [{"series": s, "values": v} for s, v in series.items()],
+        {"interval": "1m", "input_series": [{"series": s.replace("{", '{team="mail",'), "values": v}
+                                            for s, v in series.items()],
          "alert_rule_test": [{"alertname": rule["alert"], "eval_time": "600m", "exp_alerts": [
-             {"exp_labels": {**rule["labels"], "job": "tidemark", **labels},
-              "exp_annotations": {**rule["annotations"], "summary": summary}}]}]}
-        for series, labels, summary in cases]}))
+             {"exp_labels": {**rule["labels"], "job": "tidemark", "team": "mail",
+                             "instance": str(node)},
+              "exp_annotations": {**rule["annotations"], "summary": summary % node}}
+             for node, summary in summaries.items()]}]}
+        for series, summaries in cases]}))
     r = subprocess.run([tool("promtool"), "test", "rules", path], capture_output=True, text=True,
                        timeout=300)
     assert r.returncode == 0, r.stdout + r.stderr
