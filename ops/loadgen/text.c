@@ -1,5 +1,7 @@
 #include "ops/loadgen/text.h"
 
+#include <glib.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,6 +10,8 @@ enum { LINE_BYTES = 76, DRAWN_BYTES = 1024 * 1024, MIME_MAX_BYTES = 512 };
 
 static char words[DRAWN_BYTES], base64[DRAWN_BYTES]; /* fixed once they are drawn */
 static pthread_once_t is_drawn = PTHREAD_ONCE_INIT;
+static char *file;     /* of text_load() */
+static GArray *loaded; /* struct span: its messages; NULL: they are generated */
 
 static uint64_t mix(uint64_t n)
 {
@@ -17,8 +21,37 @@ static uint64_t mix(uint64_t n)
 	return n ^ (n >> 32);
 }
 
+bool text_load(const char *path, unsigned *ret_size_min, unsigned *ret_size_max)
+{
+	gsize bytes = 0;
+
+	if (!g_file_get_contents(path, &file, &bytes, NULL) || bytes == 0 || bytes > INT_MAX ||
+	    file[bytes - 1] != '\0')
+		return false;
+	loaded = g_array_new(false, false, sizeof(struct span));
+	*ret_size_min = UINT_MAX;
+	*ret_size_max = 0;
+	for (const char *at = file; at < file + bytes; at += strlen(at) + 1) {
+		struct span message = span_of(at, strlen(at));
+
+		if (!g_str_has_suffix(at, "\r\n") || at[0] == '.' || strstr(at, "\n.") != NULL)
+			return false;
+		g_array_append_val(loaded, message);
+		*ret_size_min = MIN(*ret_size_min, (unsigned)message.bytes);
+		*ret_size_max = MAX(*ret_size_max, (unsigned)message.bytes);
+	}
+	return true;
+}
+
+static struct span loaded_message(uint64_t n)
+{
+	return g_array_index(loaded, struct span, n % loaded->len);
+}
+
 unsigned text_size(uint64_t n, unsigned size_min, unsigned size_max)
 {
+	if (loaded != NULL)
+		return (unsigned)loaded_message(n).bytes;
 	return size_min + (unsigned)(mix(n) % (size_max - size_min + 1));
 }
 
@@ -73,6 +106,10 @@ void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max, 
 {
 	size_t start = to->bytes, size = text_size(n, size_min, size_max);
 
+	if (loaded != NULL) {
+		buf_put_span(to, loaded_message(n));
+		return;
+	}
 	buf_printf(to,
 		   "From: sender@example.org\r\nTo: receiver@example.org\r\n"
 		   "Subject: message %llu\r\nMessage-ID: <%llu@bench.example.org>\r\n"

@@ -5,6 +5,7 @@
 
 #include "storage/base/buf.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { TEXT_SIZE_MIN_BYTES = 256 };
@@ -14,5 +15,10 @@ enum { TEXT_SIZE_MIN_BYTES = 256 };
 void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max,
 	      unsigned text_bytes);
 unsigned text_size(uint64_t n, unsigned size_min, unsigned size_max);
+
+/* Makes the functions above return the messages of a file in turn. Each ends with a NUL byte there.
+ * Returns false if the file is unreadable or has another format, and otherwise their smallest and
+ * largest size. Thread: main, before others start. */
+bool text_load(const char *path, unsigned *ret_size_min, unsigned *ret_size_max);
 
 #endif

@@ -12,6 +12,7 @@ import pytest
 from lib.imapc import Client
 from lib.jmapc import jmap_server  # noqa: F401
 from lib.server import binary
+from tidemark.bench.mail import write_mixed
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BENCH = os.path.join(os.path.dirname(binary()), "bench")
@@ -57,6 +58,17 @@ def test_what_is_right_passes(server, users, mode):
     assert result["ok"] and result["mode"] == mode and result["answered_no"] == 0
     assert result["counted"] > 0 or mode in ("connections", "idling")
     assert result["p50_us"] <= result["p95_us"] <= result["p99_us"] <= result["max_us"]
+
+
+@pytest.mark.parametrize("mode", ["lmtp", "fetch"])
+def test_messages_come_from_a_file(server, users, tmp_path, mode):
+    sizes = write_mixed(tmp_path / "mail", 3)
+    code, result, said = finish(start(server, mode, "--from", tmp_path / "mail", "--messages", "4",
+                                      "--paced"), "5 8\n")
+    assert (code, said) == (0, "") and result["ok"] and result["size_max"] == max(sizes)
+    (tmp_path / "mail").write_bytes(b"Subject: a dot\r\n\r\n.\r\n\0")
+    code, _, said = finish(start(server, mode, "--from", tmp_path / "mail"))
+    assert code == 2 and "--from" in said
 
 
 def test_cold(tmp_path):
