@@ -8,20 +8,11 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from lib.benchmarks import bench, command
 from lib.server import binary
 from tidemark.bench import cost_runs, hoster_report
 from tidemark.bench.meter import Reading
 from tidemark.bench.tool import ROOT, read_results
-
-
-def command(folder: Path, *arguments: str) -> list[str]:
-    return ["env", "--default-signal=HUP", "BENCH=%s" % Path(binary()).with_name("bench"),
-            "TIDEMARKD=" + binary(), os.path.join(ROOT, "ops", "bench"), *arguments,
-            "--data", str(folder), "--out", str(folder)]
-
-
-def bench(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(command(folder, *arguments), capture_output=True, text=True, timeout=1200)
 
 
 def test_a_hangup_leaves_nothing_behind(tmp_path):
@@ -41,14 +32,18 @@ def test_every_operation_is_measured(tmp_path: Path) -> None:
     line = read_results([tmp_path / "hoster.jsonl"])[-1]
     assert {load: run["operations"] for load, (run,) in line["loads"].items()} == {
         "idle": 10, "delivery": 10, "full": 10, "resumed": 10, "fetch": 40, "store": 20}
-    assert line["loads"]["resumed"][0]["resumed"] == 1 and line["disk_per_byte"] > 0.5
+    assert line["loads"]["resumed"][0]["resumed"] == 1 and 0.5 < line["disk_per_byte"] < 0.8
+    assert line["compression_us"] > 0 and 0.5 < line["backup_per_byte"] < 0.8
+    assert line["packed"]["disk_per_byte"] < 0.2 and line["packed"]["store_per_byte"] > 0.5
     assert "indexer" in line["loads"]["delivery"][0]["threads"]
     assert os.listdir(tmp_path) == ["hoster.jsonl"]
 
 
 @pytest.mark.parametrize("words", ["hoster --users 0", "hoster --disk 16", "hoster --mail 0",
                                    "hoster --servers cyrus", "cost --loads idle:5:5",
-                                   "cost --loads own:5:0"])
+                                   "cost --loads own:5:0", "space --messages 0",
+                                   "large --messages 2000,x", "large --mail 10",
+                                   "large --only all", "large --set data=elsewhere"])
 def test_a_bad_option_is_named(tmp_path: Path, words: str) -> None:
     done = bench(tmp_path, *words.split())
     assert done.returncode == 2 and words.split()[1] in done.stderr
@@ -76,6 +71,19 @@ def test_the_scarcest_resource_limits_the_users(scarce: dict[str, float], answer
     text = hoster_report.report([line, {"run": "assumed", "cores": 8, "memory": 1e12, "disk": 1e16,
                                         "mail": 1e9, "connections": 1e6, **scarce}])
     assert "**%s**" % answer in text and "100,000/130,000" in text and "50% resumed" in text
+
+
+def test_an_object_store_leaves_the_recent_mail_on_the_disks() -> None:
+    """A tenth of each user's mail is recent, so 0.18 + 0.09 of it stays there."""
+    line = {"run": "hoster", "server": "tidemark-3", "connections": 100, "connection_bytes": 0,
+            "disk_per_byte": 1.8, "backup_per_byte": 0.6, "compression_us": 900,
+            "packed": {"disk_per_byte": 0.1, "backup_per_byte": 0.03, "store_per_byte": 0.5},
+            "loads": dict.fromkeys(("idle", "delivery", "full", "resumed", "fetch", "store"), [
+                {"cpu_us": 150, "resumed": 1, "threads": {"bulk-sweeper": {"cpu_us": 50}}}])}
+    text = hoster_report.report([line, {"run": "assumed", "cores": 8, "memory": 1e12,
+                                        "disk": 6.75e12, "mail": 3.375e9, "connections": 1e6}])
+    for cell in "**1,000 (disk)**", "**6,700 (disk)**", " 1.4 ", " 1.9/0.27 ", " 1.0/0.10/0.10 ":
+        assert cell in text
 
 
 @pytest.mark.slow

@@ -2,11 +2,13 @@
 
 All users keep their connections in IDLE, while some of them perform each kind of operation in turn.
 Each run delivers one message to each of these, so the index cannot combine a mailbox's messages.
+The compression follows minutes later, so the time of its thread is measured over all mail.
 hoster_report.py weights the costs."""
 from __future__ import annotations
 
 import argparse
 import os
+import tempfile
 from dataclasses import replace
 
 from tidemark import programs
@@ -14,18 +16,21 @@ from tidemark.connection_limit import connections_for
 from tidemark.machine import read
 from tidemark.sizes import parse_size
 
+from . import mail, upkeep
 from .cost import publish, running
-from .cost_runs import Json, Plan, Trial, for_all, idling, measure_load
+from .cost_runs import Json, Plan, Trial, by_thread, connected, for_all, idling, measure_load
+from .hoster_disks import measure_disks
 from .hoster_report import CONNECTIONS, SERVERS, report
 from .loads import Load
 from .meter import memory_bytes, sum_over_family
 from .servers import free_ports
+from .space_report import SWEEPER
 from .systems import DovecotSystem, LocalSystem, TrialSystem
 from .tool import Failed, say, script
 
 USERS_MAX, ACTIVE_USERS_MAX, CONCURRENT_USERS = 2000, 200, 8
 IDLE_SECONDS = 2
-MEAN_BYTES, SPREAD_BYTES, TEXT_BYTES = 75_000, 65_000, 8_000
+STORED_MESSAGES, DIFFERENT_MESSAGES = 32, 1024  # of each active user; in the file of deliveries
 
 
 def in_turn(name: str, mode: str, operations: int, *options: object) -> Load:
@@ -33,13 +38,14 @@ def in_turn(name: str, mode: str, operations: int, *options: object) -> Load:
                 operations=operations, name=name)
 
 
-LOADS = (
-    in_turn("delivery", "lmtp", 1, "--text", TEXT_BYTES,
-            "--size", "%d-%d" % (MEAN_BYTES - SPREAD_BYTES, MEAN_BYTES + SPREAD_BYTES)),
-    in_turn("full", "reconnects", 1),
-    in_turn("resumed", "reconnects", 1, "--tickets"),
-    in_turn("fetch", "fetch", 4, "--messages", 1, "--text", TEXT_BYTES, "--size", MEAN_BYTES),
-    in_turn("store", "flags-own", 2, "--messages", 1, "--size", 256))
+def loads_of(messages: str) -> dict[str, Load]:
+    """`messages` is a file of mail.write_mixed()."""
+    return {load.name: load for load in (
+        in_turn("delivery", "lmtp", 1, "--from", messages),
+        in_turn("full", "reconnects", 1),
+        in_turn("resumed", "reconnects", 1, "--tickets"),
+        in_turn("fetch", "fetch", 4, "--messages", STORED_MESSAGES, "--from", messages),
+        in_turn("store", "flags-own", 2, "--messages", 1, "--size", 256))}
 
 
 def assumptions(o: argparse.Namespace) -> Json:
@@ -74,7 +80,42 @@ def memory_of(system: LocalSystem) -> float:
     return sum(sum_over_family(node["pid"], memory_bytes) for node in system.nodes)
 
 
-def measure(systems: list[LocalSystem], users: int, runs: int) -> list[Json]:
+def settled_sweeper_us(system: LocalSystem) -> float:
+    """Returns the CPU time of the compressing threads so far, once they have no more work."""
+    if not isinstance(system, TrialSystem):
+        return 0
+    upkeep.settle(system.nodes)
+    return by_thread([r.amounts for r in system.read()]).get(SWEEPER, {}).get("cpu_us", 0)
+
+
+def disks_of(system: LocalSystem, mail_bytes: int) -> Json:
+    if isinstance(system, TrialSystem):
+        return measure_disks(system, mail_bytes)
+    assert isinstance(system, DovecotSystem)
+    return {"disk_per_byte": sum(upkeep.sizes_of(system.mail_files()).values()) / mail_bytes}
+
+
+def measure_loads(systems: list[LocalSystem], plan: Plan, lines: list[Json], messages: str) -> int:
+    """Adds the results to the lines, and returns the bytes of the mail that it has stored."""
+    delivered = plan.mailboxes * (plan.runs + 1)  # with the warm-up
+    sizes = mail.write_mixed(messages, min(max(delivered, STORED_MESSAGES), DIFFERENT_MESSAGES))
+    mail_bytes = plan.mailboxes * sum(sizes[:STORED_MESSAGES]) + \
+        sum(sizes[n % len(sizes)] for n in range(delivered))
+    loads, before = loads_of(messages), for_all(settled_sweeper_us, systems)
+    say("storing the mail, and waiting for its compression")
+    with connected([Trial(s, loads["fetch"], False, plan) for s in systems], plan):
+        for_all(settled_sweeper_us, systems)
+    for load in loads.values():
+        say("measuring '%s'" % load.name)
+        for line, results in zip(lines, measure_load(list(systems), load, False, plan)):
+            line["loads"][load.name] = results
+        if load.name == "delivery":
+            for line, first, last in zip(lines, before, for_all(settled_sweeper_us, systems)):
+                line["compression_us"] = (last - first) * mail.MEAN_BYTES / mail_bytes
+    return mail_bytes
+
+
+def measure(systems: list[LocalSystem], users: int, runs: int, messages: str) -> list[Json]:
     """Returns a line for each system. Its costs are sums over all nodes."""
     plan = Plan(runs, 1, IDLE_SECONDS, min(users, ACTIVE_USERS_MAX), 1)
     connections = CONNECTIONS * users
@@ -93,16 +134,10 @@ def measure(systems: list[LocalSystem], users: int, runs: int) -> list[Json]:
         for line, system, trial, before in zip(lines, systems, trials, unconnected):
             line["connection_bytes"] = (memory_of(system) - before) / connections
             line["loads"] = {"idle": trial.results()}
-        for load in LOADS:
-            say("measuring '%s'" % load.name)
-            for line, results in zip(lines, measure_load(list(systems), load, False, plan)):
-                line["loads"][load.name] = results
-    messages = plan.mailboxes * (runs + 2)  # with the warm-up, and the message to fetch
-    for line, files in zip(lines, for_all(lambda s: s.mail_files(), systems)):
-        shares = {path: 512 * os.stat(path).st_blocks / (messages * MEAN_BYTES) for path in files}
-        line["disk_per_byte"] = sum(shares.values())
-        line["state_per_byte"] = sum(share for path, share in shares.items()
-                                     if os.path.basename(os.path.dirname(path)) == "state")
+        mail_bytes = measure_loads(systems, plan, lines, messages)
+    say("measuring the disks, a backup and an object store")
+    for line, disks in zip(lines, for_all(lambda s: disks_of(s, mail_bytes), systems)):
+        line.update(disks)
     return lines
 
 
@@ -110,7 +145,8 @@ def main(o: argparse.Namespace) -> int:
     assumed = assumptions(o)
     systems = make_systems(o.servers.split(","))
     os.makedirs(o.out, exist_ok=True)
-    with running(systems, o.data) as hardware:
-        lines = measure(systems, o.users, o.runs)
+    with running(systems, o.data) as hardware, \
+            tempfile.NamedTemporaryFile(prefix="tidemark-mail-", dir=o.data) as messages:
+        lines = measure(systems, o.users, o.runs, messages.name)
     publish([hardware, assumed, *lines], o.out, "hoster.jsonl", report)
     return 0

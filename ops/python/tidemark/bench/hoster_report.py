@@ -5,6 +5,8 @@ import math
 import statistics
 
 from .cost_report import Json, table
+from .mail import MEAN_BYTES
+from .space_report import SWEEPER
 from .table import short
 
 SERVERS = {"tidemark": "One node", "tidemark-3": "Three nodes", "dovecot": "Dovecot"}
@@ -17,6 +19,7 @@ RECONNECTS, CONNECTIONS = 100, 2
 DAILY_HASHING_US = 24 * 4000
 PEAK_FACTOR = 4  # the rate of operations at the busiest time, relative to the day's mean
 USABLE_CPU, USABLE_MEMORY, USABLE_DISK = 0.5, 0.5, 0.9
+LOCAL_DAYS = 90  # the default of cold.after
 RELIABLE_USERS = 500
 SMALL_RUN = ("\n\nWith fewer than %d --users, fixed costs and noise distort these results."
              % RELIABLE_USERS)
@@ -25,10 +28,13 @@ SMALL_RUN = ("\n\nWith fewer than %d --users, fixed costs and noise distort thes
 def cpu_us(line: Json, load: str) -> float:
     """Returns the CPU time per operation, without the threads that serve the metrics, or 0 if it
     is below the noise. The mean includes merges of the index; IDLE has a median like its baseline.
-    """
+    Compression counts for deliveries, whenever it has happened."""
     times = [run["cpu_us"] - sum(used["cpu_us"] for name, used in run["threads"].items()
-                                 if name.startswith("admin")) for run in line["loads"][load]]
-    return max(float(statistics.median(times)) if load == "idle" else statistics.fmean(times), 0)
+                                 if name.startswith(("admin", SWEEPER)))
+             for run in line["loads"][load]]
+    later = float(line.get("compression_us", 0)) if load == "delivery" else 0
+    typical: float = statistics.median(times) if load == "idle" else statistics.fmean(times)
+    return later + max(typical, 0)
 
 
 def idle_us(line: Json) -> float:
@@ -58,15 +64,39 @@ def users_by_resource(line: Json, assumed: Json) -> dict[str, float]:
                     fitting(assumed["disk"], assumed["mail"] * with_repair))}
 
 
+def with_store(line: Json, assumed: Json) -> Json:
+    """Returns the line of a system whose users' older mail is packed."""
+    recent = min(LOCAL_DAYS * DAILY["delivery"] * MEAN_BYTES / assumed["mail"], 1)
+    return line | {key: recent * line.get(key, 0) + (1 - recent) * packed
+                   for key, packed in line["packed"].items()}
+
+
+def limit_of(users: dict[str, float]) -> str:
+    first = min(users, key=lambda resource: users[resource])
+    return "**%s (%s)**" % (short(users[first]), first)
+
+
+def storage_rows(line: Json, assumed: Json) -> dict[str, str]:
+    def gib(of: Json, key: str) -> str:
+        return str(short(of[key] * assumed["mail"] / 2**30))
+    if "packed" not in line:
+        return {}
+    cold = with_store(line, assumed)
+    return {"**With an object store**": limit_of(users_by_resource(cold, assumed)),
+            "GiB per user in the store": gib(cold, "store_per_byte"),
+            "GiB per user in a full backup, without/with the store":
+                "%s/%s" % (gib(line, "backup_per_byte"), gib(cold, "backup_per_byte"))}
+
+
 def rows_of(line: Json, assumed: Json) -> dict[str, str]:
     users = users_by_resource(line, assumed)
-    first = min(users, key=lambda resource: users[resource])
     cells = {resource: short(n) if n < math.inf else "-" for resource, n in users.items()}
     ms = {load: short(cpu_us(line, load) / 1000) for load in line["loads"]}
     if (share := statistics.fmean(run["resumed"] for run in line["loads"]["resumed"])) < 1:
         ms["resumed"] += " (%d%% resumed)" % (100 * share)
     return {
-        "**Users per machine**": "**%s (%s)**" % (cells[first], first),
+        "**Users per machine**": limit_of(users),
+        **storage_rows(line, assumed),
         "By CPU, full/resumed TLS":
             "%s/%s" % (cells.pop("CPU"), short(users_by_cpu(line, assumed, "resumed"))),
         **{"By " + resource: cell for resource, cell in cells.items()},
@@ -80,7 +110,7 @@ def report(lines: list[Json]) -> str:
     assumed = next(line for line in lines if line["run"] == "assumed")
     columns = {SERVERS[line["server"]]: rows_of(line, assumed)
                for line in lines if line["run"] == "hoster"}
-    rows = ([name, *(column[name] for column in columns.values())]
+    rows = ([name, *(column.get(name, "-") for column in columns.values())]
             for name in next(iter(columns.values())))
     is_small = any(line["connections"] < CONNECTIONS * RELIABLE_USERS
                    for line in lines if line["run"] == "hoster")

@@ -12,7 +12,9 @@ from typing import Any, Callable
 from tidemark.admin import Admin
 from tidemark.figures import Figures, parse, value
 
-# Amounts by name: "cpu_us", "switches", the keys of COUNTERS, and for each thread
+from .measured import read_bytes
+
+# Amounts by name: "cpu_us", "switches", "rchar", the keys of COUNTERS, and for each thread
 # "cpu_us/TID/NAME" and "switches/TID/NAME".
 Amounts = dict[str, float]
 
@@ -73,13 +75,15 @@ def threads_of(pid: int) -> Amounts:
 
 
 def read_node(node: dict[str, Any]) -> Reading:
-    """Threads and context switches are known only of a node whose "pid" is given."""
+    """Threads, context switches and "rchar" are known only of a node whose "pid" is given."""
     figures = parse(Admin(node["admin"]).text("GET", "/metrics"))
     threads = threads_of(node["pid"]) if "pid" in node else {}
     cpu_us = process_cpu_us(node["pid"]) if "pid" in node else \
         value(figures, "process_cpu_seconds_total") * 1e6
     amounts = {"cpu_us": cpu_us, **counters_of(figures), **threads,
                "switches": sum(v for k, v in threads.items() if k.startswith("switches/"))}
+    if "pid" in node:
+        amounts["rchar"] = read_bytes(node["pid"])
     return Reading(time.monotonic(), amounts, value(figures, "tidemark_flush_pending_bytes"),
                    value(figures, "tidemark_search_index_waiting"))
 

@@ -92,17 +92,13 @@ class LocalSystem(System):
     def start(self, data: str) -> None:
         """Starts the system in a new directory below `data`."""
 
-    @abc.abstractmethod
-    def mail_files(self) -> list[str]:
-        """Returns the files that grow with the mail. The system may be unusable afterwards."""
-
     def stop(self) -> None:
         with contextlib.suppress(Failed, AttributeError):  # it may never have started
             self.server.stop()
 
 
 class DovecotSystem(LocalSystem):
-    """Dovecot with mail_fsync=always, as one node with one partition."""
+    """Dovecot with mail_fsync=always and zstd, as one node with one partition."""
     build, shape = "dovecot", "1"
     server: Peer
 
@@ -113,7 +109,7 @@ class DovecotSystem(LocalSystem):
     def start(self, data: str) -> None:
         os.chmod(data, 0o711)  # for Dovecot's own users
         certificates.make_for_localhost(data)
-        self.server.start(data, "--tls", data)
+        self.server.start(data, "--tls", data, "--compress")
         self.nodes = [{service: "127.0.0.1:%d" % (self.server.port + i)
                        for i, service in enumerate(("imap", "lmtp", "imaps"))}]
         self.nodes[0]["pid"] = int(str(self.server.pid))
@@ -150,14 +146,27 @@ class TrialSystem(LocalSystem):
 
     def start(self, data: str) -> None:
         self.server.start(data)
+        self.wait_whole()
+
+    def wait_whole(self) -> None:
         cluster_wait.wait(lambda: dict(self.server.processes), START_SECONDS, "whole")
         self.nodes = self.server.processes["nodes"]
         self.admin = Admin(self.nodes[0]["admin"])
 
-    def mail_files(self) -> list[str]:
-        script("cluster", "down", "--dir", self.server.dir)  # flushes RocksDB's memory
-        return [path for pattern in ("*/*.sst", "*/*.blob", "bulk/*")
-                for path in glob.glob(glob.escape(self.server.dir) + "/node*/mail/" + pattern)]
+    def resume(self) -> None:
+        """Starts the nodes that are not running."""
+        self.server.run()
+        self.wait_whole()
+
+    @contextlib.contextmanager
+    def stopped(self) -> Iterator[None]:
+        """A stop writes RocksDB's memory to its files."""
+        script("cluster", "down", "--dir", self.server.dir)
+        yield
+        self.resume()
+
+    def data_folders(self) -> list[str]:
+        return [os.path.join(self.server.dir, "node%d" % node["id"], "mail") for node in self.nodes]
 
     def have_accounts(self, highest: int) -> None:
         if highest > self.server.accounts:

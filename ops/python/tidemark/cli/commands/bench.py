@@ -83,6 +83,8 @@ LOAD = (
     Option("--changes", "N", "Changes for changedsince and qresync (default 10)."),
     Option("--size", "MIN-MAX", "Message size in bytes (default 1024-4096)."),
     Option("--text", "BYTES", "The text in each message; the rest is an attachment."),
+    Option("--from", "FILE", """Send the messages in FILE in turn, instead of generated ones. Each
+           ends with CRLF and a NUL byte, and none of its lines begins with a dot."""),
     Option("--accounts", "N", """The highest number for %u (default: the number of clients; 1
            for flags-mixed)."""),
     Option("--numbers", "N,...", "The numbers for %u, instead of 1, 2, 3 and so on."),
@@ -200,16 +202,17 @@ COMMAND = Command(
      Verb("hoster", "calculate how many users a machine serves", "bench.hoster:main",
           """Reports how many users fit on a machine, and whether CPU, memory, connections or disk
           limit them. Each user has two connections in IDLE, and per day 50 deliveries, 100
-          reconnects, 100 fetches and 30 STOREs. Messages average 75 KB, of which 8 KB is text.
+          reconnects, 100 fetches and 30 STOREs, with the mail of `space`.
           IMAP uses TLS with OpenSSL's default settings, and Tidemark maintains its search index.
+          Further rows show the size of a full backup, and the users if mail moves to an object
+          store after 90 days.
 
           The command starts the servers and measures each kind of operation as `cost` does,
-          which takes about five minutes. Its calculation adds a password hash of 4 ms per user
-          and hour, and assumes a peak of four times the mean rate. It fills half of the CPU and
-          memory, and 90% of the disk; limits.connections is that of a new configuration.
-          Dovecot is installed as for `compare`, and runs with
-          mail_fsync=always and no full-text index. The results are also in hoster.jsonl in the
-          --out directory.""", (),
+          which takes about 15 minutes. Its calculation adds a password hash of 4 ms per
+          user and hour, and assumes a peak of four times the mean rate. It fills half of the CPU
+          and memory, and 90% of the disk; limits.connections is that of a new configuration.
+          Dovecot is installed as for `compare`, and runs with mail_fsync=always, zstd and no
+          full-text index. The results are also in hoster.jsonl in the --out directory.""", (),
           (Option("--servers", "A,B", "Any of tidemark, tidemark-3, dovecot (default: all).",
                   default="tidemark,tidemark-3,dovecot"),
            Option("--users", "N", """The connected users (default 1000, at most 2000). Up to 200
@@ -221,6 +224,49 @@ COMMAND = Command(
            Option("--disk", "SIZE", "Its disk (default 16T).", default="16T"),
            Option("--mail", "SIZE", "The mail of each user on that disk (default 5G).",
                   default="5G"),
+           DATA,
+           OUT)),
+     Verb("large", "show which costs grow with the size of a node", "bench.large:main",
+          """Fills one node for each size, with mailboxes of 1,000 messages of 500 bytes. The
+          nodes then run with a twentieth of the default caches, like a node of twenty times
+          their size. TIDEMARKD selects another build.
+
+          The table compares the largest size with the smallest. Bytes read (rchar) and CPU time
+          may at most double for a delivery, a FETCH, a first SELECT, an incremental backup and
+          an idle period, as may the time of a start. For peaks of memory, it gives the growth
+          per million messages. large.jsonl in the --out directory has the details. The exit code
+          is 1 if the server returns a wrong result.
+
+          The mail stays in DIR/tidemark-large until you delete it. A later run verifies it, and
+          continues an interrupted fill. The command refuses to start without enough free
+          space.""", (),
+          (Option("--messages", "N,...", "The sizes (default: 1000000,10000000)."),
+           Option("--mail", "SIZE,...", """Use this much of the mail of `space` instead, such as
+                  1G,10G, in mailboxes of 128 messages."""),
+           Option("--only", "STEP,...", """Any of fill, start, clients, kill, check, backup, scrub,
+                  rebuild, snapshot, idle. The fill always runs."""),
+           Option("--idle", "S", "The idle period (default 3600).", options.real, 3600.0),
+           Option("--set", "OPTION=VALUE", """An option of the measured nodes; may be repeated.
+                  search.index=false also shortens the fill.""", repeat=True),
+           replace(DATA, help="The directory for the mail (default: /var/tmp)."),
+           OUT)),
+     Verb("space", "measure the disk space of mail, and what erasures cost", "bench.space:main",
+          """Stores generated mail in 256 accounts of each PROGRAM (a tidemarkd since 0.14.0;
+          default: this one). Messages average 75 KB: 61% of the bytes have attachments, 23% are
+          newsletters, and the rest are short or duplicates. zstd reduces them to about 0.6.
+
+          The table shows each node's disk space per byte of mail, without the log and the
+          reserve: at rest, after an erasure, a rebuild and the replacement of a node, and after
+          a third was expunged. It also shows what erasing 1 and 50 accounts costs, and compares
+          the CPU time with that of the program zstd, which must be installed. All messages are
+          compared at the end. A run takes about 20 minutes, mostly for the server's timers. The
+          results are also in space.jsonl in the --out directory.""",
+          (Word("[NAME=]PROGRAM", "builds", repeat=True),),
+          (Option("--nodes", "N", "1 or 3 nodes (default 1).", options.one_of("1", "3"), "1"),
+           Option("--messages", "N", "The messages of each account (default 32).", options.integer,
+                  32),
+           Option("--settle", "S", """After expunges, wait until the files have not changed for
+                  this long (default 330).""", options.real, 330.0),
            DATA,
            OUT)),
      Verb("cluster", "measure a running cluster", "bench.real_cluster:main",
