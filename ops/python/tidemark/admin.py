@@ -10,6 +10,7 @@ import urllib.parse
 from typing import Any, Optional
 
 from tidemark.messages import Trouble
+from tidemark.text_files import read_text
 from tidemark.tls import verifying_context
 
 Json = dict[str, Any]
@@ -122,8 +123,7 @@ class Admin:
             headers["Host"] = "localhost"  # whatever name leads there
         if self.token_file:
             try:
-                with open(self.token_file, encoding="utf-8-sig") as f:
-                    token = next((line.strip() for line in f if line.strip()), "")
+                token = read_text(self.token_file).strip().partition("\n")[0].strip()
                 headers["Authorization"] = "Bearer " + token.encode("ascii").decode()
             except (OSError, ValueError) as e:
                 raise Trouble("cannot read the token file %s: %s" % (

@@ -2,12 +2,12 @@
 spreadsheet. It removes everything that is not data; the caller gives the cells their meaning."""
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from tidemark.messages import Trouble, say
+from tidemark.text_files import raw_lines
 
 SEPARATORS = "\t,;|"
 HINT = re.compile(r'"?sep=(.)"?[\t,;|]*', re.I)  # Excel's way to name the separator
@@ -94,23 +94,17 @@ def is_domain(text: str) -> bool:
 # ---- text ----
 
 def decode(data: bytes, path: str) -> list[str]:
-    """Returns the lines. Only CR and LF end a line, because a password may contain anything."""
+    """Returns the lines. Those that are not in UTF-8 are read as Windows-1252."""
     if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
         raise Trouble("%s is a spreadsheet or an archive; save the list as CSV" % path)
-    if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
-        encoding = "utf-32"
-    elif data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        encoding = "utf-16"
-    else:
-        encoding = {0: "utf-16-be", 1: "utf-16-le"}.get(data.find(b"\0"), "")
     try:
-        data = data.decode(encoding).encode() if encoding else data
+        raw = raw_lines(data)
     except UnicodeDecodeError as e:
         raise Trouble("%s is not a text file; save the list as CSV in UTF-8" % path) from e
     lines, guessed = [], []
-    for number, line in enumerate(data.splitlines(), 1):
+    for number, line in enumerate(raw, 1):
         try:
-            lines.append(line.decode().lstrip("\ufeff"))
+            lines.append(line.decode())
         except UnicodeDecodeError:
             lines.append(line.decode("cp1252", "replace"))
             guessed.append(number)

@@ -12,6 +12,7 @@ from contextlib import nullcontext, redirect_stderr
 from typing import Any, Callable, ContextManager, NoReturn
 
 from tidemark.terminal import clean, clean_json
+from tidemark.text_files import stream_lines
 
 
 class Trouble(Exception):
@@ -95,9 +96,7 @@ def run(main: Callable[[], int]) -> NoReturn:
 def read_secret_line(what: str) -> str:
     """Returns the next line of stdin that is not empty, without a line end or byte-order mark."""
     try:
-        lines = (line.removeprefix("\ufeff").rstrip("\r\n")
-                 for line in iter(sys.stdin.readline, ""))
-        secret = next((line for line in lines if line), "")
+        secret = next(filter(None, stream_lines(sys.stdin)), "")
         if b"\0" not in secret.encode():
             return secret
     except UnicodeError:

@@ -10,6 +10,7 @@ from tidemark.backup.cold_stores import stores_of_directory
 from tidemark.configuration import quoted, section_of
 from tidemark.machine import read, write
 from tidemark.messages import Trouble, Usage, say
+from tidemark.text_files import read_text
 
 SAVED = "cold.yaml"
 MARKER = "tidemark-store"
@@ -19,8 +20,7 @@ QUICK = {"after": 0, "test": {"round": "10s", "min-age": 0, "min-size": 0}}
 
 def section_of_file(path: str) -> str:
     try:
-        with open(path, encoding="utf-8-sig") as f:
-            text = re.sub(r"^(---|\.\.\.)[ \t]*$", "", f.read(), flags=re.M)
+        text = re.sub(r"^(---|\.\.\.)[ \t]*$", "", read_text(path), flags=re.M)
     except (OSError, UnicodeError) as e:
         raise Trouble("--cold: cannot read %s as UTF-8 text: %s" % (path, e)) from e
     if re.findall(r"^[^\s#}][^:\n]*", text, re.M) != ["cold"]:

@@ -1,7 +1,6 @@
 """keys.py: the verbs of ops/domain for DKIM keys and TLS certificates."""
 from __future__ import annotations
 
-import codecs
 import re
 import subprocess
 import time
@@ -11,6 +10,7 @@ from tidemark.domain.verbs import Command
 from tidemark.messages import Trouble, Usage, print_json
 from tidemark.mta.dns import zone_lines
 from tidemark.terminal import Terminal
+from tidemark.text_files import read_text
 
 FILE_MAX_BYTES = 1024 * 1024
 STATES = {"active": "signs outgoing mail",
@@ -53,10 +53,7 @@ def list_certificates(c: Command) -> None:
 
 def pem_blocks(path: str, kind: str) -> str:
     """Returns only the blocks of one kind, because a file may have both, and comments."""
-    with open(path, "rb") as f:
-        data = f.read(FILE_MAX_BYTES)
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = "\n".join(data.decode("utf-16" if is_wide else "utf-8", "replace").splitlines())
+    text = read_text(path, "replace", FILE_MAX_BYTES)
     blocks = re.findall(r"-----BEGIN [A-Z ]*%s-----.*?-----END [A-Z ]*-----" % kind, text, re.S)
     if not blocks:
         raise Trouble("%s has no %s in PEM format" % (path, kind.lower()))
