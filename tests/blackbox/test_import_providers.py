@@ -76,6 +76,19 @@ def test_the_logins_with_a_real_server(move, monkeypatch):
         dovecot.stop()
 
 
+def test_a_disabled_account_gets_its_mail_and_is_blocked(move, tmp_path):
+    name, path = move.person.name + "-off", tmp_path / "list"
+    path.write_text("username,password,active\n%s,****,0\n" % name)
+    move.source.inbox.add(*mails(1))
+    assert move.run("--list", str(path), "--create", "--strict", code=2) is None
+    for _ in range(2):
+        assert move.run("--list", str(path), "--create", "--dry-run")["created"] == 1
+    assert not move.source.logins
+    assert move.run("--list", str(path), "--create")["added"] == 1
+    assert move.source.logins == [("LOGIN", "\0%s\0secret" % name)]
+    assert ["blocked" in a for a in move.server.admin.list() if a["name"] == name] == [True]
+
+
 # ---- Gmail ----
 
 def gmail(move):

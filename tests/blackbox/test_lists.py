@@ -8,9 +8,11 @@ from tidemark import messages
 from tidemark.account.values import limit
 from tidemark.account.user_list import read_users
 from tidemark.backup import words
+from tidemark.list_rules import Rules
 from tidemark.migrate.accounts import Account, BadList, read_list
 from tidemark.migrate.usage import Usage
 from tidemark.terminal import mail_size
+from tidemark.text_files import read_text
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -43,7 +45,7 @@ def saved(tmp_path):
     "| jürgen@example.org | Winter 2027 |\n+---+---+\n", CLEAN + CLEAN,
     CLEAN + "Total,,1200\n", CLEAN + "Summe;2\n", "email,password\n" + CLEAN + ",Total:,1.2 GB"])
 def test_a_table_of_passwords(saved, text):
-    found = read_users(saved(text), "")
+    found = read_users(saved(text), "", Rules())
     assert found.faults == []
     assert [(line.name, line.hash) for line in found.lines] == [
         ("di@example.org", "{PLAIN}Sommer2026"), ("jürgen@example.org", "{PLAIN}Winter 2027")]
@@ -59,7 +61,7 @@ def test_a_table_of_passwords(saved, text):
     ("login;hash;Quota (MB)\nuser;%s;20" % HASH, HASH, 20 << 20), ("email\r\nuser;;", None, None),
     ("user\tuNLYKqpYuZsH2", "uNLYKqpYuZsH2", None), ('user," a,""b"', '{PLAIN} a,"b', None)])
 def test_one_account(saved, text, expected, storage):
-    (line,), faults, _ = read_users(saved(text), "")
+    (line,), faults, _ = read_users(saved(text), "", Rules())
     assert (line.name, line.hash, line.quota.limits.get("storage"), faults) == (
         "user", expected, storage, [])
 
@@ -76,7 +78,7 @@ def test_one_account(saved, text, expected, storage):
     ("di:%s::::::userdb_quota_rule=*:storage=lots" % HASH, "not a valid quota"),
     ("name,password,quota\ndi,Secret,500", "not a valid quota")])
 def test_an_ambiguous_line_is_rejected_without_showing_its_password(saved, text, why):
-    lines, (fault,), _ = read_users(saved(text), "")
+    lines, (fault,), _ = read_users(saved(text), "", Rules())
     assert why in fault and "Secret" not in fault
     assert not any(line.name.startswith("di") for line in lines)
 
@@ -86,7 +88,7 @@ def test_an_ambiguous_line_is_rejected_without_showing_its_password(saved, text,
     "joe|old|p;w\r\nann|\r\n", "password,old login,account\np;w,old,joe\n,,ann\n".replace(
         "p;w", '"p;w"'), "user,login,secret\njoe,old,p;w\nann\n"])
 def test_the_list_of_an_import(saved, text):
-    assert read_list(saved(text)) == [Account("joe", "old", "p;w"), Account("ann")]
+    assert read_list(saved(text), Rules()) == [Account("joe", "old", "p;w"), Account("ann")]
 
 
 def test_a_total_is_no_account(saved):
@@ -97,6 +99,11 @@ def test_a_password_never_becomes_a_name_in_an_import(saved):
     assert read_list(saved("email,password\njoe,pw\n")) == [Account("joe", "", "pw")]
     with pytest.raises(BadList, match="line 1"):
         read_list(saved("joe:{PLAIN}pw\n"))
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
+def test_a_text_file_in_any_unicode_encoding(saved, encoding):
+    assert read_text(saved("a\r\nü\rb\n".encode(encoding))) == "a\nü\nb"
 
 
 def test_a_password_file_from_windows(monkeypatch):

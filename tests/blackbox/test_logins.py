@@ -112,6 +112,29 @@ def test_a_spreadsheet_is_imported(connect, admin, server, name):
     assert " of 500 MB" in ops_account(server, "show", name + "@example.org").stdout
 
 
+def test_a_mask_or_a_disabled_row_opens_no_account(connect, admin, server, name):
+    text = "username,password,active,vip\n{0}-a,****,1,no\n{0}-b,pw,0,no\n{0}-c,pw,1,yes\n".format(
+        name)
+
+    def run(*options, code=0):
+        r = ops_account(server, "import", "-", *options, text=text)
+        assert r.returncode == code, r.stderr
+        return r
+    assert "--column vip=ignore" in run(code=1).stderr
+    r = run("--column", "vip=ignore", "--dry-run")
+    assert json.loads(r.stdout)["added"] == 3 and "with a password, blocked" in r.stderr
+    assert not any(a["name"].startswith(name) for a in admin.list())
+    assert "1 account is blocked" in run("--column", "vip=ignore").stderr
+    assert not plain(connect(), name + "-a", "****").ok
+    assert plain(connect(), name + "-b", "pw").code == "CONTACTADMIN"
+    admin.checked("PUT", "/accounts/%s-a" % name, {"password": "own"})
+    text = text.replace("pw,1", "pw,0")
+    assert "but not blocked in Tidemark" in run("--column", "4=ignore").stderr
+    run("--column", "4=ignore", "--update")
+    assert plain(connect(), name + "-a", "own").ok
+    assert plain(connect(), name + "-c", "pw").code == "CONTACTADMIN"
+
+
 def test_who_may_log_in(connect, admin, server, name):
     """However right the password is, and whatever else opens the account."""
     admin.add(name, "pw")

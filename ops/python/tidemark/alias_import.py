@@ -9,9 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 from tidemark.account_names import name_key
 from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part
 from tidemark.alias_list import Alias, read_aliases
+from tidemark.cli.parser import Given
+from tidemark.list_rules import rules_of
 from tidemark.messages import command_of, counted, print_json, say
 
 AT_ONCE = 8
+PREVIEWS = {"added": "be added", "changed": "be changed", "skipped": "be skipped",
+            "existing": "stay as it is", "different": "keep its other targets instead of"}
 DOMAIN_VALUE = re.compile(r"anything|domain|virtual|ok|x|yes|-", re.I)
 
 
@@ -25,8 +29,8 @@ def keys(addresses: list[str]) -> set[str]:
 
 class AliasImport:
     def __init__(self, admin: Admin, entries: list[Alias], existing: list[Json],
-                 update: bool) -> None:
-        self.admin, self.update = admin, update
+                 update: bool, is_dry_run: bool) -> None:
+        self.admin, self.update, self.is_dry_run = admin, update, is_dry_run
         self.existing = {name_key(alias["name"]): alias for alias in existing}
         self.accounts = keys([account["name"] for account in admin.get("/accounts")["accounts"]])
         self.listed = keys([entry.name for entry in entries])
@@ -42,6 +46,11 @@ class AliasImport:
     def check(self, entry: Alias) -> None:
         if entry.name.startswith(("/", "!")):
             raise BadEntry("Tidemark has no aliases with regular expressions")
+        if entry.name == "*":
+            raise BadEntry("the list does not show whose catch-all this is; pass --domain DOMAIN, "
+                           "or write the name as @DOMAIN")
+        if "*" in entry.name.removeprefix("*@"):
+            raise BadEntry("Tidemark has no aliases with wildcards, except a domain's catch-all")
         if not entry.targets:
             raise BadEntry("expected a name, followed by its targets")
         for target in entry.targets:
@@ -54,14 +63,16 @@ class AliasImport:
                 raise BadEntry("the target '%s' is not a mail address, an account or an alias"
                                % target)
 
+    def apply(self, change: Callable[[], object], outcome: str) -> str:
+        if not self.is_dry_run:
+            change()
+        return outcome
+
     def outcome(self, is_same: bool, change: Callable[[], object]) -> str:
         """Deals with an entry that the server already has."""
         if is_same:
             return "existing"
-        if not self.update:
-            return "different"
-        change()
-        return "changed"
+        return self.apply(change, "changed") if self.update else "different"
 
     def add_to_domain(self, name: str, targets: list[str]) -> str:
         page = "/domains/" + path_part(name)
@@ -78,8 +89,7 @@ class AliasImport:
             is_same = name_key("@" + (domain["alias_of"] or "")) == name_key(targets[0])
         if any(domain[key] for key in setting):
             return self.outcome(is_same, lambda: self.admin.ask("PUT", page, setting))
-        self.admin.ask("PUT", page, setting)
-        return "added"
+        return self.apply(lambda: self.admin.ask("PUT", page, setting), "added")
 
     def add(self, entry: Alias) -> str:
         """Returns what became of the entry."""
@@ -102,20 +112,20 @@ class AliasImport:
         if (old := self.existing.get(name_key(name))) is not None:
             return self.outcome(keys(old["targets"]) == keys(targets), lambda: self.note(
                 self.admin.ask("PUT", "/aliases/" + path_part(name), {"targets": targets})))
-        self.note(self.admin.post("/aliases", {"name": name, "targets": targets}))
-        return "added"
+        return self.apply(lambda: self.note(
+            self.admin.post("/aliases", {"name": name, "targets": targets})), "added")
 
     def note(self, alias: Json) -> None:
         if alias["dead_ends"] or alias["problem"]:
             self.doubtful.append(alias["name"])
 
 
-def import_aliases(admin: Admin, path: str, update: bool, existing: list[Json],
+def import_aliases(admin: Admin, path: str, given: Given, existing: list[Json],
                    warnings_of: Callable[[Json], list[str]]) -> int:
-    found = read_aliases(path)
+    found = read_aliases(path, rules_of(given), given.domain or "")
     for fault in found.faults:
         say(fault)
-    work = AliasImport(admin, found.aliases, existing, update)
+    work = AliasImport(admin, found.aliases, existing, given.update, given.dry_run)
     count = {"added": 0, "changed": 0, "existing": 0, "different": 0, "skipped": 0,
              "failed": len(found.faults)}
     with ThreadPoolExecutor(AT_ONCE) as pool:
@@ -130,6 +140,9 @@ def import_aliases(admin: Admin, path: str, update: bool, existing: list[Json],
                     outcome = "skipped"
                     say("line %d: skipped the domain %s; add domains with %s add"
                         % (entry.number, entry.name, command_of("domain")))
+                elif given.dry_run and outcome != "failed":
+                    say("line %d, %s: would %s: %s" % (entry.number, entry.name, PREVIEWS[outcome],
+                                                       ", ".join(entry.targets)))
                 count[outcome] += 1
         except (NoAnswer, KeyboardInterrupt):
             pool.shutdown(cancel_futures=True)
@@ -137,9 +150,12 @@ def import_aliases(admin: Admin, path: str, update: bool, existing: list[Json],
     for name in sorted(work.doubtful):
         for warning in warnings_of(admin.get("/aliases/" + path_part(name))):
             say("warning: %s: %s" % (name, warning))
+    for name in sorted(keys(found.disabled) & work.existing.keys()):
+        say("warning: %s is disabled in the list, but exists in Tidemark; remove it with %s delete"
+            % (name, command_of("alias")))
     if count["different"]:
         say("%s; use --update to apply the targets from the list" % counted(
             count["different"], "alias already existed and keeps its other targets",
             "aliases already existed and keep their other targets"))
-    print_json(count)
+    print_json({**count, "dry_run": True} if given.dry_run else count)
     return 1 if count["failed"] else 0

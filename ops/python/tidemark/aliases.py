@@ -92,7 +92,7 @@ def list_aliases(admin: Admin, given: Given) -> None:
 
 def import_file(admin: Admin, given: Given) -> int:
     path = "/dev/stdin" if given.file == "-" else given.file
-    return import_aliases(admin, path, given.update, all_aliases(admin, {}), warnings_of)
+    return import_aliases(admin, path, given, all_aliases(admin, {}), warnings_of)
 
 
 def call(verb: Callable[[Admin, Given], Optional[int]], given: Given) -> Optional[int]:

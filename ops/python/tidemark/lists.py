@@ -2,8 +2,9 @@
 spreadsheet. It removes everything that is not data; the caller gives the cells their meaning."""
 from __future__ import annotations
 
+import functools
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from tidemark.messages import Trouble, say
@@ -28,13 +29,22 @@ HEADINGS = {
     "name": "username user login loginname account accountname mailbox benutzername benutzer konto "
             "postfach utilisateur identifiant usuario email emailaddress emailadresse mail "
             "mailaddress mailadresse address adresse adresseemail courriel correo userid name "
-            "usernames users accounts mailboxes emails addresses names".split(),
+            "usernames users accounts mailboxes emails addresses names primaryemail".split(),
     "password": "password passwordhash hash pass passwd pwd pw crypt passwort kennwort motdepasse "
                 "contraseña oldpassword sourcepassword userpassword".split(),
     "old": "oldname old olduser oldusername oldlogin oldaccount source sourcename".split(),
     "domain": ["domain"],
     "quota": "quota storage quotabytes mailboxquota mailboxsize size speicher kontingent".split(),
 }
+# The headings of status columns: those in which yes means active, those in which it means disabled,
+# and those that have words.
+STATUS_HEADINGS = {
+    "active": "active|enabled?|activated|aktiv|aktiviert|actif|activo",
+    "disabled": "(disabled?|inactive|deactivated|suspended|locked|blocked|banned|deleted|archived|"
+                "expired)(at|on)?|nologin|blockcredential|inaktiv|deaktiviert|gesperrt",
+    "status": "status|state|statut|estado|zustand|zimbraaccountstatus",
+}
+STATUS_PREFIX = "(is)?(account|user|mailbox|alias|login|signin|konto)?(is)?"
 HEADING_UNIT = re.compile(r"[\s_(\[]+(?:in )?([KMGT]i?B|bytes)[)\]]?$", re.I)
 
 
@@ -52,12 +62,53 @@ class Row:
 @dataclass
 class Table:
     rows: list[Row]
-    heading: list[str] = field(default_factory=list)
+    heading: list[str] = field(default_factory=list)  # empty: positions give the meanings
+    titles: list[str] = field(default_factory=list)   # the heading row, even if it is not known
+    assigned: dict[int, str] = field(default_factory=dict)  # the meanings from --column
 
-    def column(self, kind: str) -> int | None:
-        """Returns the index of the column whose heading is one of HEADINGS[kind]."""
-        words = [heading_word(cell) for cell in self.heading]
-        return next((words.index(word) for word in HEADINGS[kind] if word in words), None)
+    def title(self, at: int) -> str:
+        return self.titles[at].strip() if at < len(self.titles) else ""
+
+    def label(self, at: int) -> str:
+        """Returns what --column calls the column."""
+        return self.title(at) or str(at + 1)
+
+    def assign(self, columns: Mapping[str, str]) -> Table:
+        """Takes the meanings that the operator has given to headings or column numbers."""
+        for label, meaning in columns.items():
+            found = [at for at, title in enumerate(self.titles) if is_same_label(title, label)]
+            if not found and not re.fullmatch("[1-9][0-9]{0,3}", label):
+                raise Trouble("--column: the list has no column '%s'" % label)
+            self.assigned.update(dict.fromkeys(found or [int(label) - 1], meaning))
+        for meaning in HEADINGS:
+            if list(self.assigned.values()).count(meaning) > 1:
+                raise Trouble("--column: only one column can have the meaning %s" % meaning)
+        return self
+
+    def statuses(self) -> dict[int, str]:
+        """Returns the key of STATUS_HEADINGS for each column that gives a status."""
+        kinds = {at: status_kind(title) for at, title in enumerate(self.titles)} | self.assigned
+        return {at: kind for at, kind in kinds.items() if kind in STATUS_HEADINGS}
+
+    def is_taken(self, at: int) -> bool:
+        """Returns whether the column cannot have the usual meaning of its position."""
+        return at in self.assigned or status_kind(self.title(at)) != ""
+
+    def column(self, kind: str, position: int | None = None) -> int | None:
+        """Returns the index of the column that was assigned this kind, or whose heading is one of
+        HEADINGS[kind]. Otherwise it returns `position`, unless that has another meaning."""
+        words = [heading_word(cell) * (at not in self.assigned)
+                 for at, cell in enumerate(self.heading)]
+        found = [at for at, meaning in self.assigned.items() if meaning == kind]
+        found += [words.index(word) for word in HEADINGS[kind] if word in words]
+        return found[0] if found else (
+            None if position is None or self.is_taken(position) else position)
+
+    def name_column(self) -> int:
+        found = self.column("name", 0)
+        if found is None:
+            raise Trouble("no column has the account names; pass --column HEADING=name")
+        return found
 
     def name_in(self, row: Row, column: int) -> str:
         """Returns the account name, completed by the column "domain" if there is one."""
@@ -65,8 +116,10 @@ class Table:
         return name + "@" + domain if name and domain and "@" not in name else name
 
 
+@functools.lru_cache(maxsize=1000)
 def heading_word(cell: str) -> str:
-    word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower()).removesuffix("required")
+    word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower())
+    word = word.removesuffix("required").removesuffix("readonly")
     is_password = re.fullmatch(r"[a-z]*passwor[dt](plain|clear)?(text)?", word)
     return "userpassword" if is_password and word not in HEADINGS["password"] else word
 
@@ -74,6 +127,16 @@ def heading_word(cell: str) -> str:
 def kind_of(cell: str) -> str | None:
     """Returns the kind of column that has this heading."""
     return next((kind for kind, words in HEADINGS.items() if heading_word(cell) in words), None)
+
+
+def status_kind(cell: str) -> str:
+    """Returns the key of STATUS_HEADINGS for this heading, or ""."""
+    return next((kind for kind, words in STATUS_HEADINGS.items()
+                 if re.fullmatch("%s(%s)" % (STATUS_PREFIX, words), heading_word(cell))), "")
+
+
+def is_same_label(cell: str, label: str) -> bool:
+    return not label.isdigit() and cell.lower().split() == label.lower().split()
 
 
 def name_fault(name: str) -> str | None:
@@ -173,7 +236,7 @@ def is_heading(row: Row, has_addresses: bool) -> bool:
         return True
     if row.separator == ":":
         return False
-    return all(re.fullmatch(r"([^\W\d]|[ ()-])+", cell) for cell in cells) and (
+    return any(map(status_kind, cells)) or all(re.fullmatch(r"([^\W\d]|[ ()-])+", cell) for cell in cells) and (
         has_addresses or heading_word(cells[0]) != "mail")
 
 
@@ -190,8 +253,22 @@ def is_title(row: Row) -> bool:
     return row.separator != ":" and len(row.cells) == 1 or " " in row.cell(0).strip()
 
 
-def split_heading(rows: list[Row]) -> Table:
+def named_heading(rows: list[Row], labels: Collection[str]) -> int | None:
+    """Returns the index of the first row that has the most of the headings from --column."""
+    counts = [sum(is_same_label(cell, label) for cell in row.cells for label in labels)
+              for row in rows[:TITLE_ROWS_MAX]]
+    return counts.index(max(counts)) if any(counts) else None
+
+
+def below_heading(rows: list[Row], at: int, is_known: bool = True) -> Table:
     """Removes the heading, the title rows above it and its repetitions."""
+    cells = rows[at].cells
+    say("skipped the heading in line %d" % rows[at].number)
+    return Table([row for row in rows[at + 1:] if row.cells != cells],
+                 list(cells) if is_known else [], cells)
+
+
+def split_heading(rows: list[Row], columns: Mapping[str, str]) -> Table:
     has_addresses = any(ADDRESS.fullmatch(cell) for row in rows[:100] for cell in row.cells)
     found = None
     for at, row in enumerate(rows[:TITLE_ROWS_MAX]):
@@ -202,14 +279,11 @@ def split_heading(rows: list[Row]) -> Table:
         elif any(ADDRESS.fullmatch(cell) for cell in row.cells) or not is_title(row) or (
                 not has_addresses and " " not in row.text):
             break
-    if found is None and rows and is_unknown_heading(rows):
-        say("skipped the heading in line %d" % rows[0].number)
-        return Table(rows[1:])
-    if found is None:
-        return Table(rows)
-    heading = rows[found]
-    say("skipped the heading in line %d" % heading.number)
-    return Table([row for row in rows[found + 1:] if row.cells != heading.cells], heading.cells)
+    if found is not None:
+        return below_heading(rows, found)
+    if (found := named_heading(rows, columns)) is not None:
+        return below_heading(rows, found, "name" in columns.values())
+    return below_heading(rows, 0, False) if rows and is_unknown_heading(rows) else Table(rows)
 
 
 def without_totals(rows: list[Row]) -> list[Row]:
@@ -242,5 +316,5 @@ def data_rows(lines: list[str], separators: str, path: str) -> list[Row]:
     return rows
 
 
-def read_table(path: str, separators: str = SEPARATORS) -> Table:
-    return split_heading(data_rows(read_lines(path), separators, path))
+def read_table(path: str, columns: Mapping[str, str], separators: str = SEPARATORS) -> Table:
+    return split_heading(data_rows(read_lines(path), separators, path), columns).assign(columns)

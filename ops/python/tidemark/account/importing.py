@@ -16,6 +16,7 @@ from tidemark.migrate import names
 from tidemark.account.user_list import Access, Line, read_users
 from tidemark.account_names import name_key
 from tidemark.admin import Admin, NoAnswer, Refused, path_part
+from tidemark.list_rules import rules_of
 from tidemark.messages import Usage, counted, say
 
 AT_ONCE = 8
@@ -42,7 +43,7 @@ def bring(admin: Admin, line: Line, said: Given, closed: set[str]) -> str:
         done = "changed"
     if limited or (done == "changed" and name_key(line.name) in closed):
         admin.ask("PUT", path + "/access", line.access._asdict())
-    if limited or done == "changed":
+    if (limited or done == "changed") and not line.is_masked:
         admin.ask("PUT", path, secret)
     if line.quota.limits and not has_quota:
         try:
@@ -50,6 +51,21 @@ def bring(admin: Admin, line: Line, said: Given, closed: set[str]) -> str:
         except Refused as e:
             raise Refused(e.status, "the account exists, but its quota could not be set: %s"
                                     % e) from e
+    return done
+
+
+def preview(line: Line, exists: bool, update: bool) -> str:
+    """Reports and returns what bring() would do."""
+    if exists and not update:
+        say("line %d, %s: would stay as it is" % (line.number, line.name))
+        return "existing"
+    facts = ["with its present password" if exists and line.is_masked else
+             "without a password" if line.hash is None else "with a password",
+             "active" if line.access.blocked is None else "blocked",
+             *("only from " + network for network in line.access.networks),
+             *("%s limit %s" % limit for limit in line.quota.limits.items())]
+    done = "changed" if exists else "added"
+    say("line %d, %s: would be %s: %s" % (line.number, line.name, done, ", ".join(facts)))
     return done
 
 
@@ -62,13 +78,28 @@ def closed_accounts(admin: Admin) -> set[str]:
             if "blocked" in a or "networks" in a}
 
 
+def advise_disabled(admin: Admin, lines: list[Line]) -> None:
+    """Reads the result from the server, because existing accounts change only with --update."""
+    disabled = {name_key(line.name) for line in lines if line.is_disabled}
+    here = [a for a in (admin.get("/accounts")["accounts"] if disabled else ())
+            if name_key(a["name"]) in disabled]
+    if blocked := [a["name"] for a in here if "blocked" in a]:
+        say("%s blocked because of the status in the list (use tidemark account unblock to allow "
+            "logins): %s" % (counted(len(blocked), "account is", "accounts are"), some(blocked)))
+    if still_open := [a["name"] for a in here if "blocked" not in a]:
+        say("warning: %s disabled in the list, but not blocked in Tidemark; use --update or "
+            "tidemark account block: %s" % (counted(len(still_open), "account is", "accounts are"),
+                                            some(still_open)))
+
+
 def advise(lines: list[Line], count: dict[str, int], update: bool) -> None:
     """What a list cannot say here, and what to do."""
     if count["existing"] and not update:
         say("%s; use --update to apply the values from the list" % counted(
             count["existing"], "account already existed and keeps its password and quota",
             "accounts already existed and keep their passwords and quotas"))
-    blocked = [line.name for line in lines if line.access.blocked is not None]
+    blocked = [line.name for line in lines if line.access.blocked is not None
+               and not line.is_disabled]
     if blocked:
         say("%s blocked because of nologin in the list (use tidemark account unblock to allow "
             "logins): %s" % (counted(len(blocked), "account is", "accounts are"), some(blocked)))
@@ -102,13 +133,19 @@ def bring_all(admin: Admin, said: Given) -> int:
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C waits for no thread
     if said.name != "-" and not os.access(said.name, os.R_OK):
         raise Usage("cannot read the file %s" % said.name)
-    lines, faults, skipped = read_users(said.name, said.scheme)
+    lines, faults, skipped = read_users(said.name, said.scheme, rules_of(said))
     if skipped:
         say("skipped %s: %s" % (counted(len(skipped), "system user or user who cannot log in",
                                         "system users or users who cannot log in"), some(skipped)))
     for fault in faults:
         say(fault)
     count = {"added": 0, "changed": 0, "existing": 0, "failed": len(faults)}
+    if said.dry_run:
+        existing = {name_key(a["name"]) for a in admin.get("/accounts")["accounts"]}
+        for line in lines:
+            count[preview(line, name_key(line.name) in existing, said.update)] += 1
+        print(json.dumps({**count, "dry_run": True}))
+        return 1 if faults else 0
     new = ""
     closed = closed_accounts(admin) if said.update else set()
     with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
@@ -124,6 +161,7 @@ def bring_all(admin: Admin, said: Given) -> int:
                 count["failed"] += 1
                 say("line %d, %s: %s" % (line.number, line.name, e))
     advise(lines, count, said.update)
+    advise_disabled(admin, lines)
     if new:
         advise_names(admin, new)
     print(json.dumps(count))

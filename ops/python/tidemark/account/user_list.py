@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import pwd
 import re
+import time
 from typing import NamedTuple
 
 from tidemark.account_names import name_key
+from tidemark.list_rules import Review, Rules, is_mask
 from tidemark.lists import HEADING_UNIT, SEPARATORS, Row, Table, name_fault, read_table
 from tidemark.messages import counted, say
 from tidemark.migrate.quota_rules import BadQuota, Quota, quota_of
@@ -42,6 +44,8 @@ class Line(NamedTuple):
     hash: str | None  # as the admin port takes it; None: there is no password
     quota: Quota
     access: Access
+    is_masked: bool   # the list hides the password, so an existing account keeps its own
+    is_disabled: bool  # by a status column
 
 
 class UserList(NamedTuple):
@@ -87,22 +91,27 @@ def is_settings(cell: str) -> bool:
                      cell) is not None
 
 
+def password_column(table: Table) -> int | None:
+    return table.column("password", None if table.heading else 1)
+
+
 def table_fields(table: Table, row: Row) -> Fields:
-    password = table.column("password") if table.heading else 1
+    password = password_column(table)
     if password is not None:
         rejoin_hash(row, password)
-    others = [cell for cell in row.cells[len(table.heading) or 2:] if cell]
+    others = [cell for at, cell in enumerate(row.cells)
+              if cell and at >= (len(table.heading) or 2) and not table.is_taken(at)]
     extra = " ".join(cell for at, cell in enumerate(row.cells)
-                     if at not in (0, password) and is_settings(cell))
+                     if at not in (0, password, *table.assigned) and is_settings(cell))
     sizes = [cell for cell in others if parse_size(cell) is not None]
     quota, column = sizes[0] if sizes else "", table.column("quota")
     if column is not None:
-        unit = HEADING_UNIT.search(table.heading[column])
+        unit = HEADING_UNIT.search(table.title(column))
         quota = row.cell(column).strip()
         quota += unit[1] if unit and re.fullmatch(r"[\d.,]+", quota) else ""
     if quota.lower() in NO_QUOTA or is_settings(quota):
         quota = ""
-    return Fields(row, table.name_in(row, table.column("name") or 0), row.cell(password), extra,
+    return Fields(row, table.name_in(row, table.name_column()), row.cell(password), extra,
                   extra + (" quota_rule=*:" + quota.replace(" ", "") if quota else ""),
                   [cell for cell in others if cell not in sizes[:1] and not is_settings(cell)])
 
@@ -110,12 +119,14 @@ def table_fields(table: Table, row: Row) -> Fields:
 def name_hash_column(table: Table) -> None:
     """A column of hashes holds the passwords, whatever its heading is."""
     for at in range(len(table.heading)):
-        if table.column("password") is None and any(HASH.match(row.cell(at)) for row in table.rows):
+        if table.column("password") is None and not table.is_taken(at) and any(
+                HASH.match(row.cell(at)) for row in table.rows):
             table.heading[at] = "hash"
 
 
 def fields_of(table: Table, row: Row) -> Fields:
-    is_passwd = row.separator == ":" and table.column("password") in (None, 1)
+    is_passwd = (row.separator == ":" and table.column("password", 1) == 1
+                 and table.assigned.get(0, "name") == "name")
     return passwd_fields(row) if is_passwd else table_fields(table, row)
 
 
@@ -125,9 +136,9 @@ def has_plaintext(table: Table, rows: list[Fields]) -> bool:
     """Returns whether the password column is known to hold plaintext. One hash rules that out,
     because a word such as "disabled" among hashes must not become a password."""
     column = table.column("password")
-    if column is not None and re.search("hash|crypt", table.heading[column], re.I):
+    if column is not None and re.search("hash|crypt", "".join(table.heading[column:][:1]), re.I):
         return False
-    given = [f for f in rows if f.password not in MEANS_NOTHING]
+    given = [f for f in rows if f.password not in MEANS_NOTHING and not is_mask(f.password)]
     if any(HASH.match(f.password) or (f.row.separator == ":" and column is None) for f in given):
         return False
     digests = sum(bool(DES_HASH.fullmatch(f.password) or DIGEST.fullmatch(f.password))
@@ -137,7 +148,7 @@ def has_plaintext(table: Table, rows: list[Fields]) -> bool:
 
 def hash_of(fields: Fields, scheme: str, is_plaintext: bool) -> str | None:
     password = fields.password
-    if password in MEANS_NOTHING:
+    if password in MEANS_NOTHING or is_mask(password):
         return None
     if is_plaintext:
         if fields.unknown:
@@ -180,20 +191,26 @@ def is_person_here(name: str) -> bool:
         return True
 
 
+def has_expired(shadow_line: str) -> bool:
+    days = shadow_line.split(":")[7]
+    return days.isdigit() and 0 < int(days) * 86400 <= time.time()
+
+
 def may_log_in(fields: Fields) -> bool:
     """The files of a system also name who is no person, or has no password. Others mean all whom
     they name, and another server may check their passwords."""
     password = fields.password
     if SHADOW.match(fields.row.text):  # a locked hash has a "!" before it
         return (password not in MEANS_NOTHING and password[0] not in "!*"
-                and is_person_here(fields.name))
+                and is_person_here(fields.name) and not has_expired(fields.row.text))
     passwd = PASSWD.match(fields.row.text)
     return passwd is None or password not in MEANS_NOTHING or is_person(int(passwd.group(1)))
 
 
 def is_misplaced(table: Table, fields: Fields) -> bool:
     """Detects PASSWORD,NAME."""
-    return (not table.heading and "@" not in fields.name and fields.row.separator != ":"
+    return (not table.heading and table.column("password") is None
+            and "@" not in fields.name and fields.row.separator != ":"
             and re.fullmatch(r"[\w.+-]+@[\w.-]+\.[^\W\d]{2,}", fields.password) is not None)
 
 
@@ -203,30 +220,36 @@ def is_stray(fields: Fields, has_addresses: bool) -> bool:
             and fields.row.separator != ":")
 
 
-def line_of(fields: Fields, scheme: str, is_plaintext: bool) -> Line:
+def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool) -> Line:
     try:
         quota = quota_of(fields.quota)
     except BadQuota as e:
         raise BadLine("'%s' is not a valid quota; specify a size with a unit, such as 2G"
                       % e) from e
+    access = access_of(fields.extra)
+    if is_disabled:
+        access = access._replace(blocked=access.blocked or BLOCKED)
     return Line(fields.row.number, fields.name, hash_of(fields, scheme, is_plaintext), quota,
-                access_of(fields.extra))
+                access, is_mask(fields.password), is_disabled)
 
 
 # ---- the list ----
 
-def warn_of_columns(table: Table, rows: list[Fields]) -> None:
-    used = {table.column(kind) for kind in ("name", "password", "domain", "quota")}
-    ignored = [cell for at, cell in enumerate(table.heading) if cell and at not in used]
-    if ignored and not any(f.row.separator == ":" for f in rows):
-        say("ignored the columns with these headings: " + ", ".join(ignored))
+def review_columns(review: Review, table: Table, rows: list[Fields]) -> None:
+    password = password_column(table)
+    columns = {"name": table.name_column(), "password": password,
+               "domain": table.column("domain"), "quota": table.column("quota")}
+    review.columns(table, {at: kind for kind, at in columns.items() if at is not None},
+                   [] if table.heading or password is None else [password])
     unknown = [f.row.number for f in rows if f.unknown]
-    if unknown:
-        say("warning: line %d has a column whose meaning is unknown; add a heading row such as "
-            "name,password,quota" % unknown[0])
+    if unknown and not review.stops:
+        review.warn("line %d has a column whose meaning is unknown; add a heading row such as "
+                    "name,password,quota" % unknown[0])
 
 
-def warn_of_passwords(lines: list[Line]) -> None:
+def review_passwords(review: Review, lines: list[Line]) -> None:
+    review.passwords([(line.number, line.hash) for line in lines if line.hash],
+                     [line.number for line in lines if line.is_masked])
     without = [line for line in lines if line.hash is None]
     if 0 < len(without) < len(lines):
         say("warning: %s no password, first %s in line %d" % (
@@ -234,14 +257,15 @@ def warn_of_passwords(lines: list[Line]) -> None:
             without[0].number))
 
 
-def read_users(path: str, scheme: str) -> UserList:
+def read_users(path: str, scheme: str, rules: Rules) -> UserList:
     """`scheme`: of passwords without a {SCHEME} prefix; empty if it was not specified."""
-    table = read_table(path, SEPARATORS + ":")
+    table, review = read_table(path, rules.columns, SEPARATORS + ":"), Review(rules)
     name_hash_column(table)
     rows = [fields_of(table, row) for row in table.rows]
     if not rows:
         say("warning: the list contains no accounts")
-    warn_of_columns(table, rows)
+    review_columns(review, table, rows)
+    disabled = review.disabled(table)
     is_plaintext = not scheme and has_plaintext(table, rows)
     if is_plaintext:
         say("the list contains no password hashes, so its passwords are read as plaintext")
@@ -262,8 +286,11 @@ def read_users(path: str, scheme: str) -> UserList:
             found.faults.append("line %d: %s" % (number, fault))
             continue
         try:
-            line = line_of(fields, scheme, is_plaintext)
+            line = line_of(fields, scheme, is_plaintext, number in disabled)
             earlier = first.setdefault(name_key(line.name), line)
+            if line.is_disabled and not earlier.is_disabled:
+                review.stops.append("line %d disables %s, but line %d does not; remove one of them"
+                                    % (number, line.name, earlier.number))
             if earlier[2:] != line[2:]:
                 raise BadLine("the account is already listed in line %d, with other values"
                               % earlier.number)
@@ -271,5 +298,6 @@ def read_users(path: str, scheme: str) -> UserList:
                 found.lines.append(line)
         except BadLine as e:
             found.faults.append("line %d, %s: %s" % (number, fields.name, e))
-    warn_of_passwords(found.lines)
+    review_passwords(review, found.lines)
+    review.finish()
     return found

@@ -1,6 +1,7 @@
 """common.py: the options that several commands share."""
 from tidemark import admin, options
-from tidemark.cli.table import Option
+from tidemark.cli.table import Check, Option
+from tidemark.messages import Usage
 
 ADMIN_HELP = """The server's admin port, https://HOST:PORT for its TLS port, or the path of its
     Unix socket (default: the socket of the installed service if it %s, otherwise
@@ -27,3 +28,31 @@ STATUS_DISPLAY = (
            the status and the same graphs as the Grafana dashboard."""),
     Option("--seconds", "N", "How long --html collects metrics (default: 30 seconds).",
            options.seconds))
+
+
+def mapping(left: str, meanings: tuple[str, ...]) -> Check:
+    def check(option: str, value: str) -> tuple[str, str]:
+        key, equals, meaning = value.rpartition("=")
+        if not equals or meaning.strip().lower() not in meanings:
+            raise Usage("%s: expected %s=MEANING with one of these meanings: %s"
+                        % (option, left, ", ".join(meanings)))
+        return key.strip(), meaning.strip().lower()
+    return check
+
+
+def list_options(*meanings: str) -> tuple[Option, ...]:
+    """Returns the options of list_rules.py, for an import whose columns have these meanings."""
+    return (
+        Option("--column", "HEADING=MEANING", """The meaning of the list's column with this
+               heading or number: %s, active (yes means active), disabled (yes means disabled) or
+               ignore. It can be repeated.""" % ", ".join(meanings),
+               mapping("HEADING", (*meanings, "active", "disabled", "ignore")), repeat=True,
+               yields=True),
+        Option("--status", "VALUE=MEANING", """The meaning of a value in a status column: active
+               or disabled. The VALUE * stands for all unknown ones. It can be repeated.""",
+               mapping("VALUE", ("active", "disabled")), repeat=True, yields=True),
+        Option("--strict", "", """Import nothing if the list has any unknown column, a masked
+               password, or a password that three accounts share.""", yields=True),
+        Option("--dry-run", "", """Change nothing, and report how each line of the list is read.
+               The JSON then has "dry_run":true. The server may still refuse a line later.""",
+               yields=True))

@@ -21,6 +21,9 @@ class Admin(admin.Admin):
     def set_names(self, account: str, style: str) -> None:
         self.ask("PUT", page_of(account, "/names"), {"names": style})
 
+    def block(self, account: str, why: str) -> None:
+        self.ask("PUT", page_of(account, "/access"), {"blocked": why})
+
     def accounts(self) -> set[str]:
         return {str(a["name"]) for a in self.get("/accounts")["accounts"]}
 

@@ -30,10 +30,12 @@ from tidemark.migrate.scripts import (BringingScripts, Scripts, bring_missing, c
 from tidemark.migrate.session import GivenUp, Session
 from tidemark.migrate.survey import Look, Survey, is_as_before, keep
 from tidemark.migrate.tidemark import Tidemark
+from tidemark.account.user_list import BLOCKED
 from tidemark.account_names import name_key, stored_name
 from tidemark.admin import AdminError
 from tidemark.imap import Lost, Refused
-from tidemark.messages import counted, read_secret_line, say
+from tidemark.list_rules import rules_of
+from tidemark.messages import counted, print_json, read_secret_line, say
 
 
 def password_for(options: argparse.Namespace, accounts: list[Account]) -> str:
@@ -199,10 +201,10 @@ class Importing:
 
     # ---- accounts ----
 
-    def make_accounts(self, accounts: list[Account]) -> None:
-        """With passwords that nobody knows, until the operator sets others."""
+    def missing_accounts(self, accounts: list[Account]) -> list[Account]:
+        """Returns those that --create is to create."""
         there = self.here.accounts()
-        missing = [a.name for a in accounts if stored_name(a.name, there) is None]
+        missing = [a for a in accounts if stored_name(a.name, there) is None]
         first: dict[str, str] = {}
         for a in accounts:
             other = first.setdefault(stored_name(a.name, there) or name_key(a.name), a.name)
@@ -211,9 +213,27 @@ class Importing:
                             "of them under another name" % (other, a.name))
         if missing and (self.options.check or not self.options.create):
             raise Usage("%s: no such account in Tidemark; use --create to create missing accounts"
-                        % ", ".join(missing[:5]))
-        for name in missing:
-            self.here.create(name, secrets.token_urlsafe(32))
+                        % ", ".join(a.name for a in missing[:5]))
+        return missing
+
+    def make_accounts(self, accounts: list[Account]) -> None:
+        """With passwords that nobody knows, until the operator sets others."""
+        for account in self.missing_accounts(accounts):
+            self.here.create(account.name, secrets.token_urlsafe(32))
+            if account.is_disabled:
+                self.here.block(account.name, BLOCKED)
+                say("%s: blocked because of the status in the list" % account.name)
+
+    def preview(self, accounts: list[Account]) -> None:
+        """Does not connect to the source."""
+        missing = {account.name for account in self.missing_accounts(accounts)}
+        for a in accounts:
+            first = "" if a.name not in missing else (
+                "created, blocked and " if a.is_disabled else "created and ")
+            say("%s: would be %s%s %s%s" % (
+                a.name, first, "compared with" if self.options.check else "copied from", a.there,
+                ", with the password in the list" * bool(a.password)))
+        print_json({"accounts": len(accounts), "created": len(missing), "dry_run": True})
 
 
 def run(options: Given) -> int:
@@ -225,7 +245,10 @@ def run(options: Given) -> int:
         raise Usage("--patience: expected a number of seconds")
     logins.check_options(options)
     choice.check_options(options)
-    accounts = accounts_of(options)
+    accounts = accounts_of(options, rules_of(options))
+    if options.dry_run:
+        Importing(options, "").preview(accounts)
+        return 0
     importing = Importing(options, password_for(options, accounts))
     importing.make_accounts(accounts)
     if not (options.check or options.repair or options.style or choice.is_given(options)):

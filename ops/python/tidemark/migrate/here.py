@@ -17,6 +17,7 @@ from tidemark.migrate.usage import Usage
 from tidemark import admin
 from tidemark.account_names import normal_name
 from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
+from tidemark.list_rules import Rules
 from tidemark.messages import Trouble
 from tidemark.stopping import Stopped, stop
 from tidemark.terminal import clean
@@ -127,10 +128,10 @@ class Here:
 
 # ---- options ----
 
-def accounts_of(options: argparse.Namespace) -> list[Account]:
+def accounts_of(options: argparse.Namespace, rules: Rules | None = None) -> list[Account]:
     accounts = [Account(name) for name in options.names]
     if options.list:
-        accounts += read_list(options.list)
+        accounts += read_list(options.list, rules)
     if not accounts:
         raise Usage("no accounts specified; pass account names or --list FILE")
     return list({normal_name(a.name): a for a in accounts}.values())  # each once

@@ -70,3 +70,6 @@ class Nodes:
 
     def create(self, name: str, password: str) -> None:
         self.first(lambda node: node.admin.create(name, password))
+
+    def block(self, name: str, why: str) -> None:
+        self.first(lambda node: node.admin.block(name, why))

@@ -3,7 +3,7 @@ from dataclasses import replace
 
 from tidemark import options
 from tidemark.account import values
-from tidemark.cli.common import RUNNING_ADMIN, TOKEN
+from tidemark.cli.common import RUNNING_ADMIN, TOKEN, list_options
 from tidemark.cli.table import Command, Option, Verb, Word
 
 NAME = Word("NAME", "name", "the name of the account", options.nonempty)
@@ -90,7 +90,7 @@ COMMAND = Command(
             skipped.
           - NAME,PASSWORD: a table from a spreadsheet or a database query, separated by commas,
             tabs, semicolons or |, such as docker-mailserver's postfix-accounts.cf. A heading
-            row can name the columns, such as email, password, quota and domain.
+            row can name the columns, such as email, password, quota, domain and active.
           - NAME: an account without a password, as printed by doveadm user '*'.
 
           HASH is in Dovecot's {SCHEME}.. notation, or in a format of crypt(3), Argon2 or
@@ -101,7 +101,9 @@ COMMAND = Command(
           (Option("--scheme", "SCHEME", """The scheme of passwords without a {SCHEME} prefix,
                   such as PLAIN or PLAIN-MD5, like Dovecot's default_pass_scheme.""", default=""),
            Option("--update", "", """Also apply the passwords and settings in FILE to existing
-                  accounts.""")), 'Prints {"added":N,"changed":N,"existing":N,"failed":N}.'),
+                  accounts."""),
+           *list_options("name", "password", "quota", "domain")),
+          'Prints {"added":N,"changed":N,"existing":N,"failed":N}.'),
      Verb("rename", "give an account a new name", "account.verbs:Account.rename",
           """Gives an account a new name, also in another domain. No mail is moved, and clients
           download nothing again, but they must reconnect. The old name still receives mail and

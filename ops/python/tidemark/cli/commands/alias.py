@@ -1,6 +1,6 @@
 """The table of ops/alias."""
 from tidemark import options
-from tidemark.cli.common import RUNNING_ADMIN, TOKEN
+from tidemark.cli.common import RUNNING_ADMIN, TOKEN, list_options
 from tidemark.cli.table import Command, Option, Verb, Word
 
 NAME = Word("NAME", "name", "the name of the alias")
@@ -33,7 +33,10 @@ COMMAND = Command(
           """Reads a Postfix virtual table, /etc/aliases, or a table with the columns alias and
           targets; FILE is - for stdin. It reports each line that it cannot import, and then
           exits with 1.""", (Word("FILE", "file", "the file"),),
-          (Option("--update", "", "Replace the targets of aliases that already exist."),),
+          (Option("--update", "", "Replace the targets of aliases that already exist."),
+           Option("--domain", "DOMAIN", """The domain whose catch-all the name * is (default: that
+                  of the other names, if they have only one).""", options.domain),
+           *list_options("alias", "target", "domain")),
           'Prints {"added":N,"changed":N,"existing":N,"different":N,"skipped":N,"failed":N}.')),
     ABOUT + """
 

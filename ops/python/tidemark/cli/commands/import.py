@@ -2,7 +2,7 @@
 from dataclasses import replace
 
 from tidemark import options
-from tidemark.cli.common import ADMIN, IMAP_SERVER, INSECURE, TOKEN
+from tidemark.cli.common import ADMIN, IMAP_SERVER, INSECURE, TOKEN, list_options
 from tidemark.cli.table import Command, Option, Verb, Word
 
 SOURCES = """The source of the mail, in one of four forms:
@@ -46,6 +46,7 @@ COMMAND = Command(
                   NAME,OLD-NAME,PASSWORD with the login name and password on the source server.
                   Tabs, semicolons and | also work as separators, and a heading row can name
                   the columns."""),
+           *list_options("name", "old", "password", "domain"),
            Option("--master", "NAME", """Log in to the source server as the master user NAME:
                   as ACCOUNT*NAME or, if the server refuses that, by SASL PLAIN with the
                   account as authorization identity."""),
@@ -77,7 +78,7 @@ COMMAND = Command(
                   messages that no other folder has (the default of a first import), or full.
                   The account remembers this.""", options.one_of("rest", "full"), yields=True),
            Option("--create", "", """Create accounts that do not exist in Tidemark, with random
-                  passwords."""),
+                  passwords. Those that the list disables are blocked."""),
            Option("--check", "", """Change nothing; count the messages independently of the
                   import, and compare the content, date and flags of each on both servers."""),
            Option("--repair", "", """Copy the messages that --check reports as missing or
