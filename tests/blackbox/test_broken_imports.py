@@ -8,6 +8,7 @@ import pytest
 from lib.variants import slow
 from tidemark.imap import Lost, Refused
 from tidemark.migrate import bring, putting
+from tidemark.migrate.hidden_mail import HiddenMail
 from tidemark.migrate.mail import Entry, Folder, Message, Result, State, timestamp
 from tidemark.migrate.repair import Repairing
 from tidemark.migrate.tidemark import ORIGIN, UIDL, Target
@@ -59,7 +60,7 @@ class Box:
 
 
 class There:
-    instead, kept = {}, set()
+    instead, kept, hidden = {}, set(), HiddenMail([])
 
     def __init__(self):
         self.boxes = {name: Box({uid: "copy %d" % uid for uid in (2, 3, 5, 6, 8)}, 10)

@@ -132,6 +132,7 @@ def log_in_as(move, folder, login):
 def test_another_account_with_the_same_uidvalidity_changes_nothing(move, tmp_path, offer):
     source, other = move.source, log_in_as(move, tmp_path, "other")
     source.capabilities = offer
+    all_mail = source.folder("[Gmail]/All Mail")
     source.inbox.add(*mails(4))
     source.folder("Work").add(*mails(2, 5))
     move.run()
@@ -148,7 +149,7 @@ def test_another_account_with_the_same_uidvalidity_changes_nothing(move, tmp_pat
     source.folders = right
     source.inbox.remove(1)
     assert move.run(*other)["removed"] == 1  # The account was renamed on the source.
-    source.folders = {"INBOX": turned_over}
+    source.folders = {"INBOX": turned_over, "[Gmail]/All Mail": all_mail}
     assert move.run(*other)["removed"] == 5 and move.is_exact()
 
 

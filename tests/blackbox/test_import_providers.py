@@ -6,6 +6,7 @@ from lib import dovecots
 from lib.imapc import Lit
 from lib.moves import at, fill
 from source_mock import DROP, EXCHANGE, mails
+from tidemark.migrate import hidden_mail
 from tidemark.migrate.dovecot_version import is_2_4
 from tidemark.migrate.tidemark import Tidemark
 
@@ -162,6 +163,85 @@ def test_labels_in_an_account_that_is_over_its_quota(move):
     assert "stored once for each" in move.said
 
 
+@pytest.mark.parametrize("limit", [10, pytest.param(1000, marks=pytest.mark.slow)])
+def test_a_folder_size_limit_is_reported_and_deletes_nothing(move, monkeypatch, limit):
+    monkeypatch.setattr(hidden_mail, "SIZE_LIMITS", (10, *hidden_mail.SIZE_LIMITS))
+    source, every = move.source, mails(limit + 5)
+    source.capabilities = "X-GM-EXT-1 CONDSTORE"
+    full = (source.inbox, source.folder(ALL_MAIL, r"\All"))
+    source.folder("Work").add(every[3])
+    for folder in full:
+        folder.add(*every[:-2]).remove(1, 2, 3)
+    for mode in ((), (), ("--check",)):
+        assert move.run(*mode, code=1)["uncounted_accounts"] == 1
+        assert "Folder size limits" in move.said
+    for folder in full:
+        folder.add(*every[-2:]).remove(4, 5)
+    del source.folders["Work"]
+    line = move.run(code=1)
+    assert (line["added"], line["removed"]) == (2, 0)
+
+    for folder in full:  # The limit is turned off.
+        folder.mails.update(enumerate(every[:5], 1))
+    move.run("--repair")
+    assert set(move.bodies()["INBOX"].values()) == {mail.body for mail in every}
+
+
+def test_a_folder_may_have_the_size_of_a_limit(move, monkeypatch):
+    monkeypatch.setattr(hidden_mail, "SIZE_LIMITS", (6, 9))
+    gmail(move)
+    move.run()  # INBOX has 6 messages, but All Mail has more.
+    move.source.folders[ALL_MAIL].remove(10)
+    assert move.run(code=1)["removed"] == 0
+    assert move.run("--no-size-limit")["removed"] == 1
+
+
+def test_a_hidden_all_mail_is_reported_and_deletes_nothing(move):
+    gmail(move)
+    move.run()
+    before, all_mail = move.bodies(), move.source.folders.pop(ALL_MAIL)
+    move.source.inbox.remove(5)  # It is archived.
+    for mode in ((), ("--check",)):
+        move.run(*mode, code=1)
+        assert "Show in IMAP" in move.said
+        move.run(*mode, "--without-all-mail")
+    assert move.bodies() == before
+    move.source.folders[ALL_MAIL] = all_mail
+    assert move.counts() == (21, 14, {"in_other_folders": 7})
+
+
+def test_a_check_downloads_each_message_once_and_resumes(move):
+    source, ten = move.source, gmail(move)
+    move.run()
+    before = move.client().okay("STATUS INBOX (HIGHESTMODSEQ)").all("STATUS")
+    served = []
+
+    def limit_downloads(command, response):
+        """Serves four messages a day."""
+        if "BODY" not in command:
+            return response
+        allowed = response[:-1][:4 * day - len(served)]
+        served.extend(allowed)
+        return allowed + (response[-1:] if allowed == response[:-1] else
+                          ["NO [OVERQUOTA] Account exceeded command or bandwidth limits"])
+    source.tamper = limit_downloads
+    for day in (1, 2, 3):
+        move.run("--check", "--patience", "0", code=int(day < 3))
+    assert len(served) == 10
+    assert repr(move.client().okay("STATUS INBOX (HIGHESTMODSEQ)").all("STATUS")) == repr(before)
+
+    source.tamper = lambda command, response: response
+    source.downloads.clear()
+    ten[0].body = b"Subject: other\r\n\r\ntext\r\n"  # After a success, a check starts again.
+    for _ in range(2):
+        move.run("--check", code=1)
+        assert all(name + ": UID 1 has different content" in move.said
+                   for name in ("INBOX", "Work"))
+    assert [source.downloads[mail.body] for mail in ten] == [2] + [1] * 9
+    move.run("--repair")
+    move.run("--check")
+
+
 # ---- leaving out and renaming ----
 
 def exchange(move):
@@ -178,6 +258,14 @@ def test_calendar_and_contacts_are_left_out(move):
         assert "Calendar, Calendar/Birthdays, Contacts" in move.said
     move.run("--include", "Contacts")
     assert move.counts() == (9, 5, {"calendar_or_contacts": 4})
+
+
+def test_tasks_are_left_out_in_the_language_of_the_mailbox(move):
+    move.source.greeting = EXCHANGE
+    for name in ("Kalender", "Kontakte", "Aufgaben", "Tasks"):
+        move.source.folder(name).add(*mails(1))
+    move.run()
+    assert move.bodies().keys() == {"Tasks"}
 
 
 def test_the_defaults_apply_only_to_a_first_import(move):

@@ -12,9 +12,10 @@ An import (command.py) goes through these:
     sizes.py        whether a downloaded message is whole; contents.py: whether it equals its copy
     bring.py        makes the account here a copy of the one there; --repair: repair.py
     labels.py       Gmail's messages that are in several folders
+    hidden_mail.py  what Gmail's settings hide
     tidemark.py     the account here
     scripts.py      its Sieve scripts
-    check.py        --check: both sides compared
+    check.py        --check: both sides compared; comparing.py: with few downloads
     tally.py        the messages on both sides, counted
     report.py       what people see of it
 

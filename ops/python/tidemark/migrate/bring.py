@@ -6,7 +6,8 @@ renamed and deleted mailboxes. A mailbox that has not changed costs one line.
 
 A copy is removed only if the source confirms that its original is gone, and only after all folders
 have got their new messages, because the original may have been moved. A folder with a new
-UIDVALIDITY replaces its copy only after its contents have shown that it is the same folder.
+UIDVALIDITY replaces its copy only after its contents have shown that it is the same folder. Nothing
+is removed while the source hides mail (hidden_mail.py).
 
 What has come to Tidemark in another way is never removed: it is a problem that the report names.
 Copies are the messages below a UID that is kept with the mailbox (Copies); of later ones the date
@@ -90,13 +91,14 @@ class Bringing(Adding):
         expect(result, self.folders, self.states)
         self.waits: Refused | None = None  # what may work in a moment
         self.is_complete = not self.closed  # all messages of the source have arrived
+        self.hidden = store.hidden
 
     def all(self) -> None:
         self.look()
         self.check_inbox()
         self.rename()
         self.make_room()
-        self.labels.vanished = set(self.vanished())
+        self.labels.vanished = set() if self.hidden.exists else set(self.vanished())
         self.each(self.folder)
         if self.waits is not None:
             raise self.waits
@@ -198,6 +200,8 @@ class Bringing(Adding):
         self.states[name] = replace(self.states[name], uidvalidity=validity)
         if self.is_copy(name) or not old.state.messages:
             return ""
+        if self.hidden.exists:
+            return "Gmail hides some of the account's mail"
         is_renamed = any(self.here[other].copied.uidvalidity == validity
                          for other in self.orphans())
         others = self.came_otherwise(old)
@@ -228,7 +232,10 @@ class Bringing(Adding):
     def delete_vanished(self) -> None:
         self.here = self.target.mailboxes()
         for name in self.vanished():
-            if self.is_complete:
+            if self.hidden.exists:
+                self.result.remarks.append("%s: Gmail no longer shows this folder; it was kept"
+                                           % name)
+            elif self.is_complete:
                 self.delete(name)
             else:
                 self.problem("%s: the source server no longer has this folder. It was kept, "
@@ -291,7 +298,7 @@ class Bringing(Adding):
     def folder(self, folder: Folder) -> None:
         there, here = self.states[folder.name], self.here.get(folder.name)
         if (here is not None and there.highestmodseq > 0 and here.copied == there
-                and here.state.messages == there.messages
+                and here.state.messages == there.messages and folder.name not in self.hidden.cut_off
                 and here.state.uidnext <= max(there.uidnext, 1)):  # else other mail has come
             self.target.note_raw_name(folder.name, folder.raw)
             self.progress(there.messages)
@@ -312,6 +319,7 @@ class Bringing(Adding):
     def see(self, folder: Folder, box: Mailbox) -> Seen:
         seen = Seen(self.states[folder.name], box)
         self.tally.expect(folder.name, len(seen.entries) + seen.unlisted)
+        self.hidden.check(folder.name, len(seen.entries) + seen.unlisted)
         if seen.unlisted:
             self.problem("%s: %s" % (folder.name, unlisted_text(seen.unlisted)))
         return seen
@@ -319,7 +327,8 @@ class Bringing(Adding):
     def note_missing(self, name: str, seen: Seen, missing: set[int]) -> None:
         """After an incomplete listing, any UID may belong to a message that was never here."""
         self.is_complete &= not (missing or seen.unlisted)
-        self.target.note_missing(name, 0 if seen.unlisted else seen.state.uidnext, missing)
+        is_partial = seen.unlisted or name in self.hidden.cut_off
+        self.target.note_missing(name, 0 if is_partial else seen.state.uidnext, missing)
 
     def wanted(self, folder: Folder, seen: Seen, copy: Copy) -> set[int]:
         """Returns the listed messages that belong in the copy and are not in it."""
@@ -327,7 +336,8 @@ class Bringing(Adding):
         have = len(copy.entries.keys() - seen.entries.keys())  # from a more complete listing
         self.tally.miss(folder.name, "unlisted", max(0, seen.unlisted - have))
         if folder.is_rest and missing:
-            elsewhere = self.labels.elsewhere(folder.name, seen.entries, missing, self.leaving)
+            elsewhere = self.labels.elsewhere(folder.name, seen.entries, missing,
+                                              {} if self.hidden.exists else self.leaving)
             self.tally.miss(folder.name, "in_other_folders", len(elsewhere))
             missing -= elsewhere
         return missing
@@ -441,7 +451,10 @@ class Bringing(Adding):
 
     def expunge(self) -> None:
         for name, uids in self.leaving.items():
-            if uids:
+            if uids and self.hidden.exists:
+                self.result.remarks.append("%s: kept %s that Gmail no longer shows"
+                                           % (name, counted(len(uids), "message", "messages")))
+            elif uids:
                 self.target.select(name)
                 self.target.expunge(sorted(uids))
                 self.result.removed += len(uids)

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from tidemark.migrate.adding import Progress, other_uidls, unlisted_text
 from tidemark.migrate.bring import expect, lower, stale_subscriptions
-from tidemark.migrate.contents import differences
+from tidemark.migrate.comparing import Comparing
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.labels import Labels
 from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, Store
@@ -29,8 +29,9 @@ def source_entries(there: Mailbox, name: str, result: Result) -> tuple[dict[int,
     return entries, [unlisted_text(unlisted)] * (unlisted > 0)
 
 
-def compare_contents(there: Mailbox, copy: Copy, both: list[int]) -> list[str]:
-    different, uncompared = differences(there, copy, both)
+def compare_contents(comparing: Comparing, there: Mailbox, entries: dict[int, Entry], copy: Copy,
+                     both: list[int]) -> list[str]:
+    different, uncompared = comparing.differences(there, entries, copy, both)
     found = ["UID %d has %s in Tidemark; use --repair to replace the copy"
              % (uid, "a different date" if difference.is_date_only else "different content")
              for uid, difference in different.items()]
@@ -39,9 +40,12 @@ def compare_contents(there: Mailbox, copy: Copy, both: list[int]) -> list[str]:
                     if copy.moved.get(uid, uid) not in copy.box.faults]
 
 
-def compare_messages(there: Mailbox, labels: Labels, folder: Folder, result: Result) -> list[str]:
+def compare_messages(store: Store, labels: Labels, comparing: Comparing, folder: Folder,
+                     result: Result) -> list[str]:
+    there = store.open(folder)
     name, target, tally = folder.name, labels.target, result.tally
     old, found = source_entries(there, name, result)
+    store.hidden.check(name, len(old))
     elsewhere = labels.elsewhere(name, old, old, {}) if folder.is_rest else set()
     copy = Copy(target, name, there.state.uidvalidity, old.keys())
     new = copy.entries
@@ -56,13 +60,14 @@ def compare_messages(there: Mailbox, labels: Labels, folder: Folder, result: Res
     found += ["UID %d was deleted or moved in Tidemark; use --repair --deleted to copy it again"
               % uid
               for uid in sorted(deleted)]
-    found += ["UID %d exists only in Tidemark" % uid for uid in sorted(new.keys() - old.keys())]
+    found += ["UID %d exists only in Tidemark" % uid for uid in sorted(new.keys() - old.keys())
+              if not store.hidden.exists]
     both = sorted(old.keys() & new.keys())
     found += ["UID %d has different flags in Tidemark; run the import without --check to update "
               "them" % uid
               for uid in both
               if old[uid].has_flags and lower(old[uid].flags) != lower(new[uid].flags)]
-    found += compare_contents(there, copy, both)
+    found += compare_contents(comparing, there, old, copy, both)
     if name == "INBOX":
         again = len(other_uidls(there, target, copy))
         found += ["%s again; use --repair to fix the UIDLs" % counted(
@@ -77,9 +82,10 @@ def compare_messages(there: Mailbox, labels: Labels, folder: Folder, result: Res
     return found
 
 
-def compare_folder(store: Store, labels: Labels, folder: Folder, result: Result) -> list[str]:
+def compare_folder(store: Store, labels: Labels, comparing: Comparing, folder: Folder,
+                   result: Result) -> list[str]:
     try:
-        return compare_messages(store.open(folder), labels, folder, result)
+        return compare_messages(store, labels, comparing, folder, result)
     except Refused as e:
         if e.passes:
             raise
@@ -98,7 +104,8 @@ def uses_differ(folders: list[Folder], here: dict[str, Target]) -> list[str]:
             if not any(here[name].special_use == use for name in names if name in here)]
 
 
-def compare(store: Store, target: Tidemark, result: Result, progress: Progress) -> None:
+def compare(store: Store, comparing: Comparing, result: Result, progress: Progress) -> None:
+    target = comparing.target
     folders, here = store.folders(), target.mailboxes()
     states, labels = store.states(folders), Labels(target, result)
     expect(result, folders, states)
@@ -122,7 +129,7 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
             result.problems.append("%s: UIDNEXT or HIGHESTMODSEQ is lower in Tidemark than on the "
                                    "source server; run the import without --check to raise it"
                                    % folder.name)
-        found = compare_folder(store, labels, folder, result)
+        found = compare_folder(store, labels, comparing, folder, result)
         result.problems += ["%s: %s" % (folder.name, text) for text in found[:DIFFERENCES_TOLD]]
         if len(found) > DIFFERENCES_TOLD:
             result.problems.append("%s: %s" % (folder.name, counted(
@@ -136,3 +143,6 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
         result.problems.append("the subscriptions of these folders differ (run the import without "
                                "--check to update them): %s"
                                % ", ".join(sorted(missing)))
+    comparing.report(result)
+    if not result.problems:
+        comparing.forget()

@@ -15,6 +15,7 @@ from dataclasses import asdict, dataclass, field, replace
 from tidemark.imap import Refused
 from tidemark.migrate import names
 from tidemark.migrate.usage import Usage
+from tidemark.migrate.hidden_mail import NO_ALL_MAIL, SHOW_ALL_MAIL, HiddenMail
 from tidemark.migrate.imap_mailbox import GMAIL
 from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Folder, Mailbox, Result, State
@@ -25,18 +26,22 @@ EXCHANGE = re.compile(rb"Microsoft.Exchange", re.I)
 EXCHANGE_FOLDERS = {"Calendar", "Contacts", "Deleted Items", "Outbox"}
 ALL_MAIL = ("[Gmail]/All Mail", "[Google Mail]/All Mail")  # if the attribute \All is missing
 # Exchange names its folders in the language of the mailbox, and gives them no attribute.
-CALENDAR_AND_CONTACTS = [pair.split("|") for pair in (
-    "Calendar|Contacts|Suggested Contacts", "Kalender|Kontakte|Vorgeschlagene Kontakte",
-    "Calendrier|Contacts|Contacts suggérés", "Calendario|Contactos|Contactos sugeridos",
-    "Calendario|Contatti|Contatti suggeriti", "Agenda|Contactpersonen", "Calendário|Contatos",
-    "Calendário|Contactos", "Kalender|Kontakter", "Kalender|Kontaktpersoner",
-    "Kalenteri|Yhteystiedot", "Kalendarz|Kontakty", "Kalendář|Kontakty", "Naptár|Névjegyalbum",
-    "Takvim|Kişiler", "Календарь|Контакты", "予定表|連絡先", "日历|联系人")]
+NOT_MAIL = [names.split("|") for names in (
+    "Calendar|Contacts|Suggested Contacts|Tasks",
+    "Kalender|Kontakte|Vorgeschlagene Kontakte|Aufgaben",
+    "Calendrier|Contacts|Contacts suggérés|Tâches",
+    "Calendario|Contactos|Contactos sugeridos|Tareas",
+    "Calendario|Contatti|Contatti suggeriti|Attività", "Agenda|Contactpersonen|Taken",
+    "Calendário|Contatos|Tarefas", "Calendário|Contactos|Tarefas", "Kalender|Kontakter|Uppgifter",
+    "Kalender|Kontakter|Oppgaver", "Kalender|Kontakter|Opgaver", "Kalender|Kontaktpersoner|Opgaver",
+    "Kalenteri|Yhteystiedot|Tehtävät", "Kalendarz|Kontakty|Zadania", "Kalendář|Kontakty|Úkoly",
+    "Naptár|Névjegyalbum|Feladatok", "Takvim|Kişiler|Görevler", "Календарь|Контакты|Задачи",
+    "予定表|連絡先|タスク", "日历|联系人|任务")]
 
 
 @dataclass
 class Settings:
-    mail_only: bool = False  # Exchange's calendar and contacts are left out
+    mail_only: bool = False  # Exchange's calendar, contacts and tasks are left out
     all_mail: str = "full"
     renames: dict[str, str] = field(default_factory=dict)
 
@@ -98,10 +103,14 @@ def is_exchange(store: ImapStore, folders: list[Folder]) -> bool:
             or (store.session.is_remote and EXCHANGE_FOLDERS <= {f.name for f in folders}))
 
 
-def calendar_and_contacts(folders: list[Folder]) -> list[str]:
+def is_all_mail(folder: Folder) -> bool:
+    return folder.special_use == "\\All" or folder.name in ALL_MAIL
+
+
+def not_mail(folders: list[Folder]) -> list[str]:
     """Returns the names in one language only, because the others may be mail folders."""
     present = {folder.name.partition("/")[0] for folder in folders}
-    return max(CALENDAR_AND_CONTACTS, key=lambda pair: len(present.intersection(pair)))
+    return max(NOT_MAIL, key=lambda language: len(present.intersection(language)))
 
 
 class ChosenStore:
@@ -120,7 +129,7 @@ class ChosenStore:
                                 renames=self.stored.renames | renames_of(options))
         self.instead = store.instead
         self.original = listed + self.omitted(listed)
-        self.not_mail = calendar_and_contacts(listed) if self.settings.mail_only else []
+        self.not_mail = not_mail(listed) if self.settings.mail_only else []
         self.chosen = [self.as_here(f) for f in self.original if not self.reason(f.name)]
         self.chosen.sort(key=lambda folder: folder.is_rest)  # it depends on all the others
         result.matched = {option for option, pattern in patterns_of(options).items()
@@ -129,6 +138,23 @@ class ChosenStore:
         self.check_names()
         self.follow_renames()
         self.kept = self.leave_out()
+        self.hidden = HiddenMail(result.problems)
+        if store.imap.can(GMAIL):
+            self.find_hidden_mail()
+
+    def find_hidden_mail(self) -> None:
+        self.hidden.lacks_all_mail = not any(map(is_all_mail, self.original))
+        if self.hidden.lacks_all_mail and self.options.without_all_mail:
+            self.result.remarks.append(NO_ALL_MAIL)
+        elif self.hidden.lacks_all_mail:
+            self.result.problems.append(NO_ALL_MAIL + SHOW_ALL_MAIL)
+        if self.options.no_size_limit:
+            return
+        states = self.store.states(self.original)
+        self.hidden.learn_sizes([state.messages for state in states.values()])
+        for name, state in states.items():
+            if not self.reason(name):
+                self.hidden.check(self.name_here(name), state.messages)
 
     # ---- settings ----
 
@@ -157,7 +183,7 @@ class ChosenStore:
 
     def as_here(self, folder: Folder) -> Folder:
         is_rest = (self.settings.all_mail == "rest" and self.store.imap.can(GMAIL)
-                   and (folder.special_use == "\\All" or folder.name in ALL_MAIL))
+                   and is_all_mail(folder))
         return replace(folder, name=self.name_here(folder.name), is_rest=is_rest,
                        special_use="" if is_rest else folder.special_use)
 
@@ -237,8 +263,8 @@ class ChosenStore:
             count = states[f.name].messages if f.name in states else 0
             self.result.tally.leave_out(self.name_here(f.name), count, self.reason(f.name))
         for reason, text in (("excluded", "left out because of --exclude"), (
-                "calendar_or_contacts", "left out Exchange's calendar and contact folders, which "
-                                        "--include would import")):
+                "calendar_or_contacts", "left out Exchange's calendar, contact and task folders, "
+                                        "which --include would import")):
             if some := [f.name for f in folders if self.reason(f.name) == reason]:
                 self.result.remarks.append("%s: %s" % (text, ", ".join(some)))
         # A folder may also have been renamed on the source to a name that is left out.

@@ -15,6 +15,7 @@ from tidemark.migrate import choice, dovecot, here, logins
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.bring import Bringing
 from tidemark.migrate.check import compare
+from tidemark.migrate.comparing import Comparing
 from tidemark.migrate.here import accounts_of, connect_sieve, sieve_beside
 from tidemark.migrate.usage import Usage
 from tidemark.migrate.imap_store import ImapStore
@@ -108,10 +109,10 @@ class Importing:
             target = self.here.account(account.name)
             try:
                 chosen = choice.ChosenStore(store, target, self.options, result)
+                source = "%s at %s" % (account.there, self.options.source)
                 if not self.options.check:
-                    source = "%s at %s" % (account.there, self.options.source)
                     Recognition(chosen, target, source).check(self.options.repair)
-                self.move_mail(chosen, target, result, progress)
+                self.move_mail(chosen, target, source, result, progress)
                 result.remarks += store.session.sizes.remarks()
                 self.move_scripts(account, store, target, result, same_names, chosen.name_here)
                 if there:
@@ -121,13 +122,13 @@ class Importing:
         finally:
             store.close()
 
-    def move_mail(self, store: Store, target: Tidemark, result: Result,
+    def move_mail(self, store: Store, target: Tidemark, source: str, result: Result,
                   progress: Callable[[int], None]) -> None:
         try:
             if self.options.check:
-                compare(store, target, result, progress)
+                compare(store, Comparing(target, source), result, progress)
             elif self.options.repair:
-                repairing = Repairing(store, target, result, progress)
+                repairing = Repairing(store, target, result, progress, source)
                 repairing.with_deleted = self.options.deleted
                 repairing.all()
             else:
@@ -136,6 +137,7 @@ class Importing:
             with suppress(Lost, Refused):
                 count_here(target, result)
             raise
+        result.tally.is_whole &= not store.hidden.exists
         for name, deficit in count_here(target, result).items():
             if not any(text.startswith(name + ": ") for text in result.problems):
                 result.problems.append("%s: Tidemark has %s fewer than the source server; run the "

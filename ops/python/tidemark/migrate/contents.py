@@ -2,47 +2,58 @@
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Mailbox, Message, timestamp
 from tidemark.migrate.sizes import is_failure_notice
+
+Key = tuple[bytes, int]  # digest and date
 
 
 def digest(body: bytes) -> bytes:
     return hashlib.sha256(body).digest()
 
 
-def key(m: Message) -> tuple[bytes, int]:
+def key(m: Message) -> Key:
     return digest(m.body), timestamp(m.date) if m.has_date else 0
 
 
 @dataclass
 class Difference:
-    original: tuple[bytes, int]  # its key()
+    original: Key
     is_date_only: bool
-    is_contained: bool           # the copy has nothing that the original lacks
+    is_contained: bool  # the copy has nothing that the original lacks
 
 
-def differences(there: Mailbox, copy: Copy,
-                both: list[int]) -> tuple[dict[int, Difference], set[int]]:
-    """Returns the messages that differ and those that were not compared, by their source UIDs. The
-    copy must be the open folder in Tidemark."""
-    found, uncompared = {}, set(both)
-    copies = {m.uid: (key(m), len(m.body), is_failure_notice(m.body))
-              for m in copy.box.messages(copy.here(both))}
-    for m in there.messages(both):
-        if (known := copies.get(copy.moved.get(m.uid, m.uid))) is None:
+class Fingerprint(NamedTuple):
+    key: Key
+    length: int
+    is_notice: bool  # of a failure, instead of the message
+
+
+def fingerprints(copy: Copy, uids: list[int]) -> dict[int, Fingerprint]:
+    """Reads the copies, which must be in the open folder in Tidemark. All UIDs are the source's."""
+    origins = {copy.moved.get(uid, uid): uid for uid in uids}
+    return {origins[m.uid]: Fingerprint(key(m), len(m.body), is_failure_notice(m.body))
+            for m in copy.box.messages(sorted(origins))}
+
+
+def verdicts(there: Mailbox, copies: dict[int, Fingerprint],
+             uids: list[int]) -> Iterator[tuple[int, Difference | None]]:
+    """Downloads the originals, and yields those that it could compare. None means equal."""
+    for m in there.messages(uids):
+        if m.uid not in copies:
             continue
-        uncompared.discard(m.uid)
-        (sha, date), length, is_worthless = known
+        (sha, date), length, is_worthless = copies[m.uid]
         original = key(m)
         if is_failure_notice(m.body) and not is_worthless:  # the copy is better than the original
-            uncompared.add(m.uid)
-        elif original != (sha, date if m.has_date else 0):
-            found[m.uid] = Difference(original, original[0] == sha,
-                                      is_worthless or digest(m.body[:length]) == sha)
-    return found, uncompared
+            continue
+        is_equal = original == (sha, date if m.has_date else 0)
+        yield m.uid, None if is_equal else Difference(
+            original, original[0] == sha, is_worthless or digest(m.body[:length]) == sha)
 
 
 def doubt_about_successor(there: Mailbox, here: Mailbox, copies: list[int]) -> str:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Protocol
 
+from tidemark.migrate.hidden_mail import HiddenMail
 from tidemark.migrate.tally import Tally
 
 
@@ -97,6 +98,7 @@ class Store(Protocol):
     """One account on the server that is left."""
     instead: dict[str, str]      # folders that another one keeps from the name behind them
     kept: set[str]               # folders in Tidemark that are left out, and must not be touched
+    hidden: HiddenMail
 
     def folders(self) -> list[Folder]: ...
     def subscriptions(self) -> set[str]: ...

@@ -14,11 +14,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tidemark.migrate.adding import Copies, Seen, other_uidls
+from tidemark.migrate.adding import Copies, Progress, Seen, other_uidls
 from tidemark.migrate.bring import Bringing, others, validity_for
-from tidemark.migrate.contents import Difference, differences, key
+from tidemark.migrate.comparing import Comparing
+from tidemark.migrate.contents import Difference, key
 from tidemark.migrate.copy_here import Copy
-from tidemark.migrate.mail import Folder, Mailbox, State
+from tidemark.migrate.mail import Folder, Mailbox, Result, State, Store
+from tidemark.migrate.tidemark import Tidemark
 from tidemark.imap import Refused
 from tidemark.messages import counted
 
@@ -30,9 +32,15 @@ class Repairing(Bringing):
     again = 20  # people may get mail here meanwhile
     with_deleted = False
 
+    def __init__(self, store: Store, target: Tidemark, result: Result, progress: Progress,
+                 source: str = "") -> None:
+        super().__init__(store, target, result, progress)
+        self.comparing = Comparing(target, source)
+
     def all(self) -> None:
         self.look()
         self.each(self.mend)
+        self.comparing.report(self.result)
         if self.waits is not None:
             raise self.waits
 
@@ -78,7 +86,8 @@ class Repairing(Bringing):
 
     def different(self, name: str, box: Mailbox, seen: Seen, copy: Copy) -> dict[int, Difference]:
         """Returns the copies that differ from an original that reads the same twice."""
-        found, uncompared = differences(box, copy, sorted(seen.entries.keys() & copy.entries))
+        found, uncompared = self.comparing.differences(
+            box, seen.entries, copy, sorted(seen.entries.keys() & copy.entries))
         stable = {m.uid: found[m.uid] for m in box.messages(sorted(found))
                   if key(m) == found[m.uid].original}
         if len(stable) < len(found):

@@ -14,7 +14,7 @@ from tidemark.messages import counted
 
 REASONS = {
     "excluded": "in folders left out by --exclude",
-    "calendar_or_contacts": "in calendar and contact folders",
+    "calendar_or_contacts": "in calendar, contact and task folders",
     "in_other_folders": "in All Mail that another folder has",
     "unlisted": "counted but not listed by the source",
     "unreadable": "unreadable on the source",

@@ -218,9 +218,9 @@ class Tidemark:
     def copied_scripts(self) -> dict[str, str]:
         return dict(json.loads(self.entry(COPIED_SCRIPTS) or "{}"))
 
-    def annotate(self, name: str, value: str) -> None:
-        """The account itself; empty: no longer."""
-        self.imap.ask(b'SETMETADATA "" (%s %s)' % (name.encode(),
+    def annotate(self, name: str, value: str, mailbox: str = "") -> None:
+        """Sets an annotation of a mailbox or of the account itself. An empty value removes it."""
+        self.imap.ask(b"SETMETADATA %s (%s %s)" % (wire_name(mailbox), name.encode(),
                                                    quote(value) if value else b"NIL"))
 
     def mark_scripts(self, copied: dict[str, str]) -> None:

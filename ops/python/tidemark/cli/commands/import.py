@@ -69,18 +69,24 @@ COMMAND = Command(
                   * matches anything. This option and the next two can be repeated.""",
                   repeat=True),
            Option("--include", "PATTERN", """Import these folders in spite of --exclude, or
-                  although they are Exchange's calendar and contacts, which an account's first
-                  import leaves out.""", repeat=True, yields=True),
+                  although they are Exchange's calendar, contacts and tasks, which an account's
+                  first import leaves out.""", repeat=True, yields=True),
            Option("--rename", "OLD=NEW", """Import a folder and its subfolders under another
                   name. OLD= moves the subfolders to the top level. The account remembers this;
                   OLD=OLD undoes it.""", repeat=True, yields=True),
            Option("--all-mail", "MODE", """What Gmail's All Mail contributes: rest, the
                   messages that no other folder has (the default of a first import), or full.
                   The account remembers this.""", options.one_of("rest", "full"), yields=True),
+           Option("--no-size-limit", "", """Confirm that Gmail's setting "Folder size limits" is
+                  off, although the largest folder has exactly 1,000, 2,000, 5,000 or 10,000
+                  messages.""", yields=True),
+           Option("--without-all-mail", "", """Accept that Gmail hides All Mail, and with it the
+                  archived messages. The import still deletes nothing.""", yields=True),
            Option("--create", "", """Create accounts that do not exist in Tidemark, with random
                   passwords. Those that the list disables are blocked."""),
-           Option("--check", "", """Change nothing; count the messages independently of the
-                  import, and compare the content, date and flags of each on both servers."""),
+           Option("--check", "", """Change no mail; count the messages independently of the
+                  import, and compare the content, date and flags of each on both servers. With
+                  Gmail, it resumes until it has succeeded once."""),
            Option("--repair", "", """Copy the messages that --check reports as missing or
                   different. A message keeps its UID if that UID is still available;
                   otherwise it gets a new UID, and the command reports that. Messages that
