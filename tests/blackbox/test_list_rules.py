@@ -69,6 +69,9 @@ def test_a_status_is_heeded(read, heading, good, bad):
      {"columns": {"has paid": "active"}}, [("a", None, True)]),
     ("users", "a,%s,0" % HASH, "--column 3=active", {"columns": {"3": "active"}},
      [("a", HASH, True)]),
+    ("users", "a,,1\nb,,2\nc,,0", "--column 3=active",
+     {"columns": {"3": "active"}, "statuses": {"2": "disabled"}},
+     [("a", None, False), ("b", None, True), ("c", None, True)]),
     ("users", "a,1\nb,0", "--column 2=active", {"columns": {"2": "active"}},
      [("a", None, False), ("b", None, True)]),
     ("users", "user,pass,forward\na,,b@y.org", "--column forward=ignore",
@@ -111,7 +114,8 @@ def test_only_a_strict_import_stops_for_a_warning(read, capsys, kind, text, warn
 
 @pytest.mark.parametrize("text", [
     "mailbox,alias1,alias2\nm@x,a@x,b@x\nn@x,,\n", 'Mailbox;Aliases\nm@x;"a@x, b@x"\n',
-    "Primary Email,Alias\nm@x,a@x,b@x\n", "user,domain,Alias 1,Alias 2\nm@x,x,a,b\nn@x,x\n"])
+    "Primary Email,Alias\nm@x,a@x,b@x\n", "user,domain,Alias 1,Alias 2\nm@x,x,a,b\nn@x,x\n",
+    "user,domain,alias\nm@x,x,a\nm@x,x,b\nn@x,x,\n"])
 def test_a_row_with_several_aliases(read, text):
     assert read("aliases", text) == {"a@x": ["m@x"], "b@x": ["m@x"]}
 

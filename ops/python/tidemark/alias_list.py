@@ -87,13 +87,15 @@ def columns_of(table: Table) -> tuple[list[int], list[int]]:
     return sorted(names), sorted(targets)
 
 
-def names_in(table: Table, row: Row, columns: list[int]) -> list[str]:
+def names_in(table: Table, row: Row, columns: list[int], targets: list[int]) -> list[str]:
     """A table that has a row for each account may give it any number of aliases, or none."""
     cells = [row.cell(at).strip() for at in columns]
     names = [name for cell in cells
              for name in (targets_in(cell) if re.search("@.*@|[,;]", cell) else [cell]) if name]
     domain = row.cell(table.column("domain")).strip()
-    if not names and (columns == [0] or domain and len(columns) == 1):
+    lists_accounts = len(columns) > 1 or any(
+        "alias" in table.title(at).lower() and at > min(targets, default=at) for at in columns)
+    if not names and not lists_accounts:
         names = [""]  # an error, or the domain's catch-all
     return [name + "@" + domain if domain and "@" not in name else name for name in names]
 
@@ -110,7 +112,7 @@ def table_entries(table: Table, review: Review) -> tuple[list[Alias], list[Alias
     review.columns(table, used, [at for at in targets if not table.heading or not table.title(at)])
     disabled = review.disabled(table)
     entries = [Alias(row.number, name, targets_in(",".join(map(row.cell, targets))))
-               for row in table.rows for name in names_in(table, row, names)]
+               for row in table.rows for name in names_in(table, row, names, targets)]
     return ([entry for entry in entries if entry.number not in disabled],
             [entry for entry in entries if entry.number in disabled])
 

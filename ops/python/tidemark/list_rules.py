@@ -67,7 +67,9 @@ def is_yes_or_no(values: list[str]) -> bool:
     """A count does not qualify because it is often 0 or 1, nor a name because it is "J"."""
     others = [value for value in values if value not in YES + NO + ACTIVE + DISABLED]
     clear = len(values) - len(others) - sum(value in INITIALS for value in values)
-    return bool(values) and clear >= len(others) and not any(map(str.isdigit, others))
+    numbers = {value for value in others if value[0].isdigit()}
+    numbers -= {"2"} if "0" in values else set()  # as in mailcow, a third state
+    return bool(values) and clear >= len(others) and not numbers
 
 
 def says_disabled(kind: str, value: str) -> bool | None:
@@ -178,7 +180,7 @@ class Review:
         lines: dict[str, list[int]] = {}
         for number, password in passwords:
             lines.setdefault(password, []).append(number)
-        shared = max(lines.values(), key=len, default=[])
+        shared: list[int] = max(lines.values(), key=len, default=[])
         if len(shared) >= SHARED_FROM:
             self.warn("%d accounts have the same password, first in line %d; check "
                       "that it is not a placeholder" % (len(shared), shared[0]))

@@ -236,7 +236,9 @@ def is_heading(row: Row, has_addresses: bool) -> bool:
         return True
     if row.separator == ":":
         return False
-    return any(map(status_kind, cells)) or all(re.fullmatch(r"([^\W\d]|[ ()-])+", cell) for cell in cells) and (
+    if any(map(status_kind, cells)):
+        return True
+    return all(re.fullmatch(r"([^\W\d]|[ ()-])+", cell) for cell in cells) and (
         has_addresses or heading_word(cells[0]) != "mail")
 
 

@@ -11,7 +11,7 @@ from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.labels import Labels
 from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, Store
 from tidemark.migrate.reading import describe_faults
-from tidemark.migrate.tidemark import Target, Tidemark
+from tidemark.migrate.tidemark import Target
 from tidemark.imap import Refused
 from tidemark.messages import counted
 
