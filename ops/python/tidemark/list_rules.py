@@ -32,7 +32,7 @@ HARMLESS = re.compile(r"id|uid|gid|(domain|user|account|mailbox|alias|employee)i
                       r"(first|middle|last|full|display)name")
 ADDRESS = re.compile(r"[^\s@]+@[\w.-]*\w(?![\w./-])")
 STARS = re.compile(r"(\{[\w.-]+\})?[*•●·∗]{2,}|[^{$]*[*•●∗]{4}.*")
-PLACEHOLDER = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(name\?|ref!|value!)|"
+OTHER_MASKS = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(name\?|ref!|value!)|"
                          r"\**[<\[(]?(redacted|hidden|masked|not shown|unchanged)[>\])]?\**|"
                          r"[<\[(](none|null|empty|encrypted|password)[>\])]", re.I)
 SHARED_FROM = 3  # accounts with the same password
@@ -55,7 +55,7 @@ def rules_of(given: Given) -> Rules:
 
 def is_mask(password: str) -> bool:
     """Detects what an export writes in place of a password that it does not reveal."""
-    return bool(STARS.fullmatch(password.strip()) or PLACEHOLDER.fullmatch(password.strip()))
+    return bool(STARS.fullmatch(password.strip()) or OTHER_MASKS.fullmatch(password.strip()))
 
 
 def word_of(cell: str) -> str:
@@ -183,7 +183,7 @@ class Review:
         shared: list[int] = max(lines.values(), key=len, default=[])
         if len(shared) >= SHARED_FROM:
             self.warn("%d accounts have the same password, first in line %d; check "
-                      "that it is not a placeholder" % (len(shared), shared[0]))
+                      "that it is a real one" % (len(shared), shared[0]))
 
 
 def column_option(table: Table, at: int, meaning: str) -> str:
