@@ -139,7 +139,7 @@ static size_t chain_of(struct journal_file *files, size_t count, size_t top)
 
 		while (i < count && files[i].number != previous)
 			i++;
-		if (i == count || previous == 0)
+		if (i == count || previous == 0 || previous >= files[have - 1].number)
 			return 0;
 		files[i].end = files[have - 1].previous_end;
 		swap(&files[have++], &files[i]);

@@ -16,6 +16,7 @@
  */
 #include "storage/kv/kv_journal.h"
 
+#include "storage/base/bisect.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
@@ -102,13 +103,12 @@ static struct buf *rows_of(struct kv_batch *b)
 
 static struct segment *segment_of(struct kv_journal *k, uint32_t number)
 {
-	size_t i = k->count - 1;
+	struct bisect b = bisect_all(k->count);
 
-	while (k->segments[i].file.number != number) {
-		assert(i > 0); /* KJ2 */
-		i--;
-	}
-	return &k->segments[i];
+	while (bisect_next(&b))
+		bisect_go(&b, k->segments[b.at].file.number < number);
+	assert(b.lo < k->count && k->segments[b.lo].file.number == number); /* KJ2 */
+	return &k->segments[b.lo];
 }
 
 static void segment_add(struct kv_journal *k, const struct journal_file *f)
