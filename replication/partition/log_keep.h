@@ -6,6 +6,7 @@
 
 #include "storage/base/ids.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum { LOG_KEEP_STEPS = 16 };
@@ -17,6 +18,8 @@ struct log_keep {
 	uint64_t added_ms;
 	uint64_t releases; /* eraser_log_releases() when the partition last looked */
 	log_seq released;  /* the last entry that it had applied when that number changed */
+	log_seq shared;    /* the last one that it had applied while no replica was absent */
+	bool has_failed_replica, has_failed_standby; /* the budget has, during this absence */
 };
 
 /* An entry of so many bytes was added; `keep` bytes are to be kept. */

@@ -9,10 +9,13 @@
 #include "replication/partition/standby_feed.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
 #include "storage/log/log_budget.h"
+
+enum { WARNING_MILLISECONDS = 3600 * 1000 };
 
 struct truncation {
 	struct log_write write; /* first */
@@ -81,6 +84,46 @@ static log_seq not_needed(const struct partition *p, bool is_damaged)
 	return least(to, p->replica.applied);
 }
 
+/* Partitions reach the bound one after the other, and one line is enough for all. */
+static bool is_warning_due(_Atomic uint64_t *warned_ms, uint64_t now_ms)
+{
+	uint64_t last = atomic_load(warned_ms);
+
+	return (last == 0 || now_ms >= last + WARNING_MILLISECONDS) &&
+	       atomic_compare_exchange_strong(warned_ms, &last, now_ms);
+}
+
+/* Warns once in each absence, when a truncation up to `to` drops entries over the budget that the
+ * absent one lacks. */
+static void warn_of_budget(struct partition *p, log_seq to)
+{
+	struct node *n = p->owner->node;
+	struct log_keep *k = &p->keep;
+	log_seq dropped = least(to, log_budget_excess(n->db->log, p->id));
+	uint64_t now_ms = owner_now_ms(p->owner);
+
+	if (dropped.v <= p->truncated.v)
+		return;
+	if (!k->has_failed_standby && standby_feed_may_lack(p, dropped)) {
+		k->has_failed_standby = true;
+		if (is_warning_due(&n->standby_warned_ms, now_ms))
+			log_warn("retained-log is exceeded; the standby will copy whole partitions "
+				 "instead of their changes",
+				 LOG_PARTITION(p->id),
+				 LOG_STR("hint", "check the standby, or raise retained-log"));
+	}
+	if (!k->has_failed_replica && partition_config(p)->former_count > 0 &&
+	    dropped.v > k->shared.v && awaits_replica(p)) {
+		k->has_failed_replica = true;
+		if (is_warning_due(&n->replica_warned_ms, now_ms))
+			log_warn("retained-log is exceeded; an absent node will copy whole "
+				 "partitions "
+				 "instead of their changes",
+				 LOG_PARTITION(p->id),
+				 LOG_STR("hint", "start the node, or raise retained-log"));
+	}
+}
+
 static void truncate_log_of(struct partition *p, bool is_damaged)
 {
 	struct log *l = p->owner->node->db->log;
@@ -95,6 +138,7 @@ static void truncate_log_of(struct partition *p, bool is_damaged)
 		return;
 	struct truncation *t = g_new0(struct truncation, 1);
 
+	warn_of_budget(p, to);
 	t->partition = p;
 	t->write = (struct log_write){
 		.partition = p->id,
@@ -120,6 +164,12 @@ void partition_truncate(struct partition *p)
 	if (releases != p->keep.releases)
 		p->keep.released = p->replica.applied;
 	p->keep.releases = releases;
+	if (!awaits_replica(p)) {
+		p->keep.shared = p->replica.applied;
+		p->keep.has_failed_replica = false;
+	}
+	if (!standby_feed_may_lack(p, p->truncated))
+		p->keep.has_failed_standby = false;
 	truncate_log_of(p, false);
 }
 

@@ -265,6 +265,11 @@ log_seq standby_feed_log_limit(const struct partition *p)
 	return (log_seq){ MAX(f->copied.v, MIN(given_up.v, f->older.v)) };
 }
 
+bool standby_feed_may_lack(const struct partition *p, log_seq seq)
+{
+	return standby_feed_is_on(p) && p->standby->copied.v < seq.v;
+}
+
 bool standby_feed_needs_packs(const struct partition *p)
 {
 	return standby_feed_is_on(p) && atomic_load(&p->standby->synced_ms) / 1000 <

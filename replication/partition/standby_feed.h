@@ -27,6 +27,8 @@ bool op_changes_standby_row(const Tm__Op *op);
 bool standby_feed_pauses(const struct partition *p);
 /* SB6, SB8: returns the last entry that need not be retained for the standby. */
 log_seq standby_feed_log_limit(const struct partition *p);
+/* Returns true if the standby may lack an entry up to this one. */
+bool standby_feed_may_lack(const struct partition *p, log_seq seq);
 /* SB5: returns the record that starts a new history after a loss, or NULL without a standby. */
 Tm__Record *standby_feed_loss_record(const struct partition *p, struct arena *a);
 /* SB5: returns true if the leader may propose a change. Otherwise it has proposed the first entry

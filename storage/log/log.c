@@ -10,6 +10,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
@@ -552,7 +553,10 @@ static void review_if_due(struct log *l)
 	if (l->held.count > 0 || now - l->reviewed_ms < REVIEW_MILLISECONDS)
 		return;
 	l->reviewed_ms = now;
-	log_budget_review(l, log_budget_bounds(l));
+	if (log_budget_review(l, log_budget_bounds(l)))
+		log_warn("retained-log is exceeded; no restore can reach a moment between the last "
+			 "backup and the next",
+			 LOG_STR("hint", "back up more often, or raise retained-log"));
 }
 
 /* Returns how long the writer may sleep if no write arrives. */

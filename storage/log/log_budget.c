@@ -61,20 +61,21 @@ static struct log_cost cost_after(const struct log *l, const struct log_pos *fro
 }
 
 /* The first of the hold's files may also be full of earlier chunks. */
-static void review_hold(struct log *l, struct log_cost bounds)
+static bool review_hold(struct log *l, struct log_cost bounds)
 {
 	g_autofree struct log_pos *from = g_new(struct log_pos, l->partitions);
 	uint64_t min_bytes = LOG_HOLD_MIN_BYTES + (l->bulk == NULL ? 0 : bulk_file_bytes(l->bulk));
 
 	if (!log_hold_get(l->hold, from))
-		return;
+		return false;
 	struct log_cost cost = cost_after(l, from);
 
 	if (cost.disk_bytes <= MAX(bounds.disk_bytes, min_bytes) &&
 	    cost.row_bytes <= bounds.row_bytes && cost.entries <= bounds.entries)
-		return;
+		return false;
 	log_hold_release_at(l->hold, from);
 	log_resume_truncations(l);
+	return true;
 }
 
 /* Returns the largest share for which the amounts, each limited to it, add up to `bound` at most.
@@ -131,7 +132,7 @@ static struct share find_share(const struct log *l, struct log_cost cost, struct
 	return share;
 }
 
-void log_budget_review(struct log *l, struct log_cost bounds)
+bool log_budget_review(struct log *l, struct log_cost bounds)
 {
 	struct log_cost cost = cost_after(l, NULL);
 	struct share share = find_share(l, cost, bounds);
@@ -148,5 +149,5 @@ void log_budget_review(struct log *l, struct log_cost bounds)
 		atomic_store_explicit(&l->excess[p.v], excess, memory_order_relaxed);
 	}
 	atomic_store(&l->disk_bytes, cost.disk_bytes);
-	review_hold(l, bounds);
+	return review_hold(l, bounds);
 }

@@ -35,7 +35,8 @@ struct log_cost {
 
 /* Returns the bounds for the space that is free now. */
 struct log_cost log_budget_bounds(const struct log *l);
-/* Measures the log, updates each partition's excess, and releases a hold that is too large. */
-void log_budget_review(struct log *l, struct log_cost bounds);
+/* Measures the log, updates each partition's excess, and releases a hold that is too large.
+ * Returns true in that case. */
+bool log_budget_review(struct log *l, struct log_cost bounds);
 
 #endif

@@ -475,7 +475,9 @@ def test_only_the_partition_that_exceeds_the_budget_needs_a_snapshot(make_site, 
     store(main, "ann", *[size] * (2 * budget // size))
     restart(main)
     wait_until(lambda: 0 < retained_bytes(main) <= budget, step=0.2)
+    wait_until(lambda: "the standby will copy whole partitions" in "".join(main.logs))
     standby.start().wait_synced()
+    assert "".join(main.logs).count("retained-log is exceeded") == 1
     assert "".join(standby.logs).count("snapshot installed") == 1
     expected = inboxes(main.connect)
     take_over(standby, "switch")

@@ -15,6 +15,7 @@ from lib.clusters import ROOT, Cluster, OpsError
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.returning_client import ReturningClient
+from lib.server import with_hooks
 from lib.waiting import let_time_pass, wait_until
 from loads import Tally, subjects
 from tidemark import cluster_wait
@@ -108,6 +109,29 @@ def test_more_log_is_retained_only_while_a_replica_is_absent(make_cluster):
     cluster.wait_healthy()
     assert "snapshot received" not in cluster.log(3)
     wait_until(lambda: retained_bytes() < 12000000, step=0.2)
+
+
+@pytest.mark.slow
+def test_a_node_warns_once_when_the_log_for_an_absent_one_is_dropped(make_cluster):
+    if not with_hooks():
+        pytest.skip("the binary has no adjustable bounds")
+    warning = "retained-log is exceeded; an absent node"
+    cluster = make_cluster(partitions=1, env={"TIDEMARK_RETAINED_LOG_BYTES": "300000",
+                                              "TIDEMARK_UNFLUSHED_SECONDS": "1"})
+    a = cluster.account()
+    c = cluster.connect(a.owner, a)
+
+    def exceed_budget():
+        append_all(c, [random_mail(random, 25000) for _ in range(20)])
+        admin = cluster.admin(a.owner)
+        wait_until(lambda: admin.metrics()["tidemark_log_retained_bytes"] < 400000, step=0.2)
+    exceed_budget()
+    assert warning not in cluster.log(a.owner)
+    cluster.ops("stop", "--node", cluster.others(a.owner)[0])
+    exceed_budget()
+    cluster.wait_for_log(a.owner, lambda log: warning in log)
+    exceed_budget()
+    assert cluster.log(a.owner).count(warning) == 1
 
 
 @pytest.mark.ci

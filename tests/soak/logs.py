@@ -29,6 +29,8 @@ JUSTIFIED = {
     "check the lifecycle rules of the object store": STORE,  # They cannot be read.
     "packing is paused": STORE + NODE_ABSENT + ["add-node", "remove-node"],
     "cannot follow the main site": NODE_ABSENT + ["cut-standby", "pause-standby"],
+    "retained-log is exceeded; the standby": NODE_ABSENT + ["cut-standby", "pause-standby"],
+    "retained-log is exceeded; an absent node": NODE_ABSENT,
 }
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
 LINE = re.compile(r'ts=(\S+)Z level=(?:warn|error) msg="?(.*)')

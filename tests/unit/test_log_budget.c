@@ -176,11 +176,12 @@ START_TEST(a_hold_is_measured_by_itself)
 	append_chunks(&n, 1, 15, IN_ROW);
 	bounds.disk_bytes = 1; /* LOG_HOLD_MIN_BYTES applies */
 	bounds.entries = 5;
-	log_budget_review(n.log, bounds);
+	ck_assert(!log_budget_review(n.log, bounds));
 	truncate_to(&n, 1, 15);
 	ck_assert_uint_eq(bounds_of(&n, 1).base.seq.v, 10);
 	bounds.entries = 4;
-	log_budget_review(n.log, bounds);
+	ck_assert(log_budget_review(n.log, bounds));
+	ck_assert(!log_budget_review(n.log, bounds)); /* so it is logged once */
 	ck_assert(!log_hold_get(log_hold_of(n.log), from));
 	ck_assert_int_eq(log_step(n.log), OK);
 	ck_assert_uint_eq(bounds_of(&n, 1).base.seq.v, 15);
