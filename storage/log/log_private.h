@@ -11,6 +11,14 @@
 /* Values of rows. */
 enum { VERSION_BYTES = 8, POS_BYTES = 16, GENERATION_BYTES = 4 };
 
+/* What the newest batch, written or being written, makes of a partition's log. */
+struct track {
+	struct log_bounds bounds;
+	struct log_pos wanted_base; /* of the last truncation, which the hold may have limited */
+	uint64_t last_batch;        /* for log_pace_note() */
+	bool marked;                /* in this batch: its mark is to be set */
+};
+
 struct log {
 	/* Fixed at open. */
 	struct kv *kv;
@@ -76,5 +84,15 @@ static inline struct kv_range log_entries_between(struct key keys[static 2], par
 
 /* What the rows say; `b` is room for them. */
 int log_bounds_read(struct kv *kv, partition_id p, struct buf *b, struct log_bounds *ret);
+
+static inline void log_count(_Atomic uint64_t *c, uint64_t n)
+{
+	atomic_fetch_add_explicit(c, n, memory_order_relaxed);
+}
+
+/* Adds the write's rows to l->batch (log_batch.c). */
+void log_batch_add(struct log *l, struct log_write *w);
+/* Ends the thread, and returns the writes that it has not taken (log_writer.c). */
+void log_writer_end(struct log *l);
 
 #endif
