@@ -411,7 +411,7 @@ static size_t find_needed(const struct bulk *b, uint32_t file)
 	struct bisect search = bisect_all(b->needed_count);
 
 	while (bisect_next(&search))
-		bisect_go(&search, b->needed[search.at] < file);
+		bisect_go(&search, b->needed[search.at].number < file);
 	return search.lo;
 }
 
@@ -419,34 +419,67 @@ static bool is_needed(const struct bulk *b, uint32_t file)
 {
 	size_t i = find_needed(b, file);
 
-	return i < b->needed_count && b->needed[i] == file;
+	return i < b->needed_count && b->needed[i].number == file;
 }
 
-static void add_needed(struct bulk *b, uint32_t file)
+void bulk_log_ref(struct bulk *b, uint32_t file)
 {
-	if (is_needed(b, file))
-		return;
+	pthread_mutex_lock(&b->lock);
 	size_t i = find_needed(b, file);
 
-	b->needed = mem_resize(b->needed, b->needed_count + 1, sizeof(b->needed[0]));
-	memmove(b->needed + i + 1, b->needed + i, (b->needed_count++ - i) * sizeof(b->needed[0]));
-	b->needed[i] = file;
-}
-
-void bulk_log_needs(struct bulk *b, const uint32_t *files, size_t count)
-{
-	pthread_mutex_lock(&b->lock);
-	b->needed_count = 0;
-	for (size_t i = 0; i < count; i++)
-		add_needed(b, files[i]);
+	if (!is_needed(b, file)) {
+		b->needed = mem_resize(b->needed, b->needed_count + 1, sizeof(b->needed[0]));
+		memmove(b->needed + i + 1, b->needed + i,
+			(b->needed_count++ - i) * sizeof(b->needed[0]));
+		b->needed[i] = (struct needed_file){ file, 0 };
+	}
+	b->needed[i].references++;
 	pthread_mutex_unlock(&b->lock);
 }
 
-void bulk_log_needs_also(struct bulk *b, uint32_t file)
+void bulk_log_unref(struct bulk *b, uint32_t file)
 {
 	pthread_mutex_lock(&b->lock);
-	add_needed(b, file);
+	size_t i = find_needed(b, file);
+
+	assert(is_needed(b, file));
+	if (--b->needed[i].references == 0)
+		memmove(b->needed + i, b->needed + i + 1,
+			(--b->needed_count - i) * sizeof(b->needed[0]));
 	pthread_mutex_unlock(&b->lock);
+}
+
+static uint64_t needed_bytes(const struct bulk *b, size_t i)
+{
+	const struct bulk_file *f = bulk_listed_file(b, b->needed[i].number);
+
+	return f == NULL ? 0 : f->bytes;
+}
+
+uint64_t bulk_log_bytes_from(struct bulk *b, uint32_t file)
+{
+	uint64_t bytes = 0;
+
+	pthread_mutex_lock(&b->lock);
+	for (size_t i = find_needed(b, file); i < b->needed_count; i++)
+		bytes += needed_bytes(b, i);
+	pthread_mutex_unlock(&b->lock);
+	return bytes;
+}
+
+uint32_t bulk_log_excess_file(struct bulk *b, uint64_t bytes)
+{
+	uint64_t sum = 0;
+	uint32_t excess = 0;
+
+	pthread_mutex_lock(&b->lock);
+	for (size_t i = b->needed_count; excess == 0 && i > 0; i--) {
+		sum += needed_bytes(b, i - 1);
+		if (sum > bytes && i < b->needed_count)
+			excess = b->needed[i - 1].number;
+	}
+	pthread_mutex_unlock(&b->lock);
+	return excess;
 }
 
 int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy)

@@ -106,10 +106,15 @@ uint32_t bulk_highest(struct bulk *b);
 struct bulk_place bulk_add(struct bulk *b, struct span chunk, uint64_t sum);
 /* Write what was added, and sync it. OK, ERR_NO_SPACE (call again: the same places), ERR_IO. */
 int bulk_write(struct bulk *b);
-/* The files that rows of log/ refer to, and no others; in any order, also several times. */
-void bulk_log_needs(struct bulk *b, const uint32_t *files, size_t count);
-/* One more; before bulk_write(). */
-void bulk_log_needs_also(struct bulk *b, uint32_t file);
+/* Counts the references of log/ to a file, which does not settle while it has any. The first one
+ * precedes bulk_write(). */
+void bulk_log_ref(struct bulk *b, uint32_t file);
+void bulk_log_unref(struct bulk *b, uint32_t file);
+/* Returns the size of the files that log/ refers to, from this one on. */
+uint64_t bulk_log_bytes_from(struct bulk *b, uint32_t file);
+/* Returns the newest of them that does not fit into `bytes` together with the later ones, or 0. The
+ * last file always fits, because it cannot be removed while it is written. */
+uint32_t bulk_log_excess_file(struct bulk *b, uint64_t bytes);
 
 /* ---- compressed files, for bulk_mover.h; any thread ---- */
 
@@ -153,8 +158,6 @@ int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t
 int bulk_verify(struct bulk *b, const struct bulk_place *p);
 /* Returns true if the file existed and reached to the end of the place when it was last listed. */
 bool bulk_holds(struct bulk *b, const struct bulk_place *p);
-/* Returns the size of the file when it was last listed or written, or 0. */
-uint64_t bulk_listed_bytes(struct bulk *b, uint32_t file);
 /* Overwrites a damaged chunk with a copy that has its checksum, and syncs it. Returns
  * ERR_UNSUPPORTED unless this process has written the landing file and it is still there, because
  * only then is it certain that no other chunk is at that place. */

@@ -11,6 +11,11 @@
 
 #include <pthread.h>
 
+struct needed_file {
+	uint32_t number;
+	uint32_t references; /* above 0 */
+};
+
 struct bulk {
 	/* Fixed. */
 	char *dir;
@@ -29,8 +34,8 @@ struct bulk {
 	size_t count;
 	struct bulk_reader *readers;
 	uint64_t now;
-	uint32_t highest; /* of all numbers */
-	uint32_t *needed; /* by log/; ascending */
+	uint32_t highest;           /* of all numbers */
+	struct needed_file *needed; /* by log/; ascending */
 	size_t needed_count;
 	uint32_t ended; /* landing files up to this one get no more chunks */
 	bool adding;    /* the newest one does, at this moment */

@@ -150,12 +150,3 @@ bool bulk_holds(struct bulk *b, const struct bulk_place *p)
 	pthread_mutex_unlock(&b->lock);
 	return holds;
 }
-
-uint64_t bulk_listed_bytes(struct bulk *b, uint32_t file)
-{
-	pthread_mutex_lock(&b->lock);
-	const struct bulk_file *f = bulk_listed_file(b, file);
-	uint64_t bytes = f == NULL ? 0 : f->bytes;
-	pthread_mutex_unlock(&b->lock);
-	return bytes;
-}

@@ -6,6 +6,7 @@
 #include "storage/log/log_row.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <string.h>
 
 /* Entries of a partition up to `last`, and behind the need before, may refer to the file. */
@@ -19,65 +20,16 @@ struct needs {
 	size_t count;
 };
 
-struct needed_file {
-	uint32_t number;
-	uint32_t needs; /* above 0 */
-};
-
 struct log_bulk {
 	struct bulk *bulk; /* may be NULL */
 	unsigned partitions;
 	struct needs *needs;
-	struct needed_file *files; /* ascending */
-	size_t file_count;
-	bool changed;         /* and not said yet */
+	GArray *released;     /* uint32_t: references that end when the batch is on the disk */
 	uint32_t placed_file; /* it has chunks that no row names yet; 0: none has */
 	struct buf memory;
 };
 
 /* ---- which files are needed ---- */
-
-/* Returns where the file is in `files`, or would be. */
-static size_t index_of_file(const struct log_bulk *lb, uint32_t file)
-{
-	struct bisect b = bisect_all(lb->file_count);
-
-	while (bisect_next(&b))
-		bisect_go(&b, lb->files[b.at].number < file);
-	return b.lo;
-}
-
-static bool is_file_needed(const struct log_bulk *lb, uint32_t file)
-{
-	size_t i = index_of_file(lb, file);
-
-	return i < lb->file_count && lb->files[i].number == file;
-}
-
-static void ref_file(struct log_bulk *lb, uint32_t file)
-{
-	size_t i = index_of_file(lb, file);
-
-	if (!is_file_needed(lb, file)) {
-		lb->files = mem_resize(lb->files, lb->file_count + 1, sizeof(lb->files[0]));
-		memmove(lb->files + i + 1, lb->files + i,
-			(lb->file_count++ - i) * sizeof(lb->files[0]));
-		lb->files[i] = (struct needed_file){ file, 0 };
-		bulk_log_needs_also(lb->bulk, file);
-	}
-	lb->files[i].needs++;
-}
-
-static void unref_file(struct log_bulk *lb, uint32_t file)
-{
-	size_t i = index_of_file(lb, file);
-
-	assert(is_file_needed(lb, file));
-	if (--lb->files[i].needs > 0)
-		return;
-	memmove(lb->files + i, lb->files + i + 1, (--lb->file_count - i) * sizeof(lb->files[0]));
-	lb->changed = true;
-}
 
 static void need_add(struct log_bulk *lb, partition_id p, log_seq seq, uint32_t file)
 {
@@ -86,7 +38,7 @@ static void need_add(struct log_bulk *lb, partition_id p, log_seq seq, uint32_t 
 	if (n->count == 0 || n->at[n->count - 1].file != file) {
 		n->at = mem_resize(n->at, n->count + 1, sizeof(n->at[0]));
 		n->at[n->count++].file = file;
-		ref_file(lb, file);
+		bulk_log_ref(lb->bulk, file);
 	}
 	n->at[n->count - 1].last = seq.v;
 }
@@ -104,8 +56,8 @@ void log_bulk_drop(struct log_bulk *lb, partition_id p, log_seq up_to)
 	struct needs *n = &lb->needs[p.v];
 	size_t gone = 0;
 
-	while (gone < n->count && n->at[gone].last <= up_to.v)
-		unref_file(lb, n->at[gone++].file);
+	for (; gone < n->count && n->at[gone].last <= up_to.v; gone++)
+		g_array_append_val(lb->released, n->at[gone].file);
 	n->count -= gone;
 	if (gone > 0 && n->count > 0)
 		memmove(n->at, n->at + gone, n->count * sizeof(n->at[0]));
@@ -113,19 +65,9 @@ void log_bulk_drop(struct log_bulk *lb, partition_id p, log_seq up_to)
 
 void log_bulk_written(struct log_bulk *lb)
 {
-	size_t count = 0;
-
-	if (!lb->changed)
-		return;
-	lb->changed = false;
-	uint32_t *files = mem_alloc((lb->file_count + 1) * sizeof(*files));
-
-	if (lb->placed_file != 0)
-		files[count++] = lb->placed_file;
-	for (size_t i = 0; i < lb->file_count; i++)
-		files[count++] = lb->files[i].number;
-	bulk_log_needs(lb->bulk, files, count);
-	free(files);
+	for (guint i = 0; i < lb->released->len; i++)
+		bulk_log_unref(lb->bulk, g_array_index(lb->released, uint32_t, i));
+	g_array_set_size(lb->released, 0);
 }
 
 /* ---- what they cost ---- */
@@ -152,23 +94,12 @@ log_seq log_bulk_last_in(const struct log_bulk *lb, partition_id p, uint32_t fil
 
 uint64_t log_bulk_bytes_from(const struct log_bulk *lb, uint32_t file)
 {
-	uint64_t bytes = 0;
-
-	for (size_t i = index_of_file(lb, file); i < lb->file_count; i++)
-		bytes += bulk_listed_bytes(lb->bulk, lb->files[i].number);
-	return bytes;
+	return lb->bulk == NULL ? 0 : bulk_log_bytes_from(lb->bulk, file);
 }
 
 uint32_t log_bulk_excess_file(const struct log_bulk *lb, uint64_t bytes)
 {
-	uint64_t sum = 0;
-
-	for (size_t i = lb->file_count; i > 0; i--) {
-		sum += bulk_listed_bytes(lb->bulk, lb->files[i - 1].number);
-		if (sum > bytes && i < lb->file_count)
-			return lb->files[i - 1].number;
-	}
-	return 0;
+	return lb->bulk == NULL ? 0 : bulk_log_excess_file(lb->bulk, bytes);
 }
 
 /* ---- life ---- */
@@ -180,6 +111,7 @@ struct log_bulk *log_bulk_new(struct bulk *b, unsigned partitions)
 	lb->bulk = b;
 	lb->partitions = partitions;
 	lb->needs = mem_zalloc(partitions, sizeof(lb->needs[0]));
+	lb->released = g_array_new(FALSE, FALSE, sizeof(uint32_t));
 	return lb;
 }
 
@@ -204,7 +136,7 @@ void log_bulk_close(struct log_bulk **ret)
 		free(lb->needs[i].at);
 	buf_free(&lb->memory);
 	free(lb->needs);
-	free(lb->files);
+	g_array_unref(lb->released);
 	free(lb);
 	*ret = NULL;
 }
@@ -228,8 +160,8 @@ void log_bulk_place(struct log_bulk *lb, struct log_entry *e)
 	atomic_store_explicit(&e->placed, false, memory_order_relaxed);
 	e->place = bulk_add(lb->bulk, chunk, e->has_sum ? e->sum : bulk_sum(chunk));
 	assert(lb->placed_file == 0 || lb->placed_file == e->place.file);
-	if (lb->placed_file == 0 && !is_file_needed(lb, e->place.file))
-		bulk_log_needs_also(lb->bulk, e->place.file);
+	if (lb->placed_file == 0)
+		bulk_log_ref(lb->bulk, e->place.file);
 	lb->placed_file = e->place.file;
 }
 
@@ -249,5 +181,7 @@ void log_bulk_put(struct log_bulk *lb, struct kv_batch *to, struct log_entry *e)
 		return;
 	}
 	need_add(lb, e->partition, e->seq, e->place.file);
+	if (lb->placed_file != 0)
+		g_array_append_val(lb->released, lb->placed_file);
 	lb->placed_file = 0; /* all entries of a run join the same batch */
 }

@@ -38,10 +38,8 @@ void log_bulk_written(struct log_bulk *lb);
 uint32_t log_bulk_file_after(const struct log_bulk *lb, partition_id p, log_seq seq);
 /* Returns the last entry that needs one of the files up to this one, or 0. */
 log_seq log_bulk_last_in(const struct log_bulk *lb, partition_id p, uint32_t file);
-/* Returns the size of the needed files from this one on. */
+/* These implement bulk_log_bytes_from() and bulk_log_excess_file(). */
 uint64_t log_bulk_bytes_from(const struct log_bulk *lb, uint32_t file);
-/* Returns the newest needed file that does not fit into `bytes` together with the later ones, or 0.
- * The last file always fits, because it cannot be removed while it is written. */
 uint32_t log_bulk_excess_file(const struct log_bulk *lb, uint64_t bytes);
 
 #endif

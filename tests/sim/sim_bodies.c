@@ -41,6 +41,8 @@ struct sim {
 	uint32_t epoch;
 	bool interrupts_lookups;
 	struct bulk *bulk;
+	uint32_t log[ACTIONS]; /* the files that it refers to */
+	size_t log_count;
 	struct kv *kv;
 	struct bulk_convert *conversion;
 	struct kv_snapshot *snapshot;
@@ -129,7 +131,8 @@ static void release_landing_files(void)
 {
 	bulk_end_file(sim.bulk, bulk_highest(sim.bulk));
 	if (kv_flush(sim.kv) == OK)
-		bulk_log_needs(sim.bulk, NULL, 0);
+		while (sim.log_count > 0)
+			bulk_log_unref(sim.bulk, sim.log[--sim.log_count]);
 	if (sim.is_finalized)
 		bulk_sweep_compress(sim.kv);
 }
@@ -224,6 +227,7 @@ static void boot(void)
 	int rc = bulk_open(sim.dir, &sim.bulk, &row);
 
 	assert(rc == OK);
+	sim.log_count = 0;
 	bulk_set_gate(sim.bulk, &gate);
 	sim.kv = kv_bulk_new(state, sim.bulk);
 	sim.conversion = bulk_convert_new(sim.kv);
@@ -270,7 +274,8 @@ static void change_chunk(unsigned i)
 	} else {
 		struct bulk_place place = bulk_add(sim.bulk, chunk, bulk_sum(chunk));
 
-		bulk_log_needs_also(sim.bulk, place.file);
+		bulk_log_ref(sim.bulk, place.file);
+		sim.log[sim.log_count++] = place.file;
 		if (bulk_write(sim.bulk) < 0)
 			(void)fail("a landing file cannot be written", i);
 		kv_batch_put_place(batch, KV_BODY, key_of(i, &k), &place);

@@ -274,13 +274,13 @@ START_TEST(what_the_log_needs_stays)
 	node_open(&n);
 	struct span body = body_of(1, at);
 	struct bulk_place p = bulk_add(n.bulk, body, bulk_sum(body));
-	bulk_log_needs_also(n.bulk, p.file);
+	bulk_log_ref(n.bulk, p.file);
 	ck_assert_int_eq(bulk_write(n.bulk), OK);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
 		sweep(&n);
 	ck_assert_int_eq(bulk_read(n.bulk, &p, got), OK);
 	ck_assert_mem_eq(at, got, p.bytes);
-	bulk_log_needs(n.bulk, NULL, 0);
+	bulk_log_unref(n.bulk, p.file);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
 		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
@@ -306,11 +306,11 @@ START_TEST(a_file_goes_soon_after_the_log_let_go)
 	ck_assert_int_eq(kv_flush(n.kv), OK);
 	node_close(&n);
 	node_open(&n);
-	bulk_log_needs_also(n.bulk, 1);
+	bulk_log_ref(n.bulk, 1);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
 		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 1);
-	bulk_log_needs(n.bulk, NULL, 0);
+	bulk_log_unref(n.bulk, 1);
 	for (unsigned k = 0; k < SOON_STEPS; k++)
 		sweep(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
