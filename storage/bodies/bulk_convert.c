@@ -42,12 +42,6 @@ struct bulk_convert {
 
 /* ---- marks ---- */
 
-static bool is_large(struct span key, size_t chunk_bytes)
-{
-	return chunk_bytes >= BULK_CHUNK_MIN_BYTES && chunk_bytes <= LOG_ENTRY_MAX_BYTES &&
-	       key.bytes <= CHUNK_RECORD_KEY_MAX_BYTES;
-}
-
 static struct span mark_of(struct span key, char ret[static MARK_MAX_BYTES])
 {
 	assert(key.bytes <= CHUNK_RECORD_KEY_MAX_BYTES);
@@ -60,7 +54,7 @@ bool bulk_convert_mark(struct kv_batch *batch, struct span key, size_t chunk_byt
 {
 	char mark[MARK_MAX_BYTES];
 
-	if (!is_large(key, chunk_bytes))
+	if (!bulk_mover_takes(key, chunk_bytes))
 		return false;
 	kv_batch_put(batch, KV_PLACES, mark_of(key, mark), span_of("", 0));
 	return true;
@@ -147,7 +141,7 @@ static bool is_step_full(const struct bulk_convert *c)
 static int convert_chunk(struct bulk_convert *c, struct span key, struct span chunk)
 {
 	c->step.read_bytes += ROW_COST_BYTES + chunk.bytes;
-	if (!is_large(key, chunk.bytes))
+	if (!bulk_mover_takes(key, chunk.bytes))
 		return OK;
 	c->step.moved_bytes += chunk.bytes;
 	return bulk_mover_add(c->mover, key, chunk, &(struct chunk_origin){ .kind = ORIGIN_ROW });
@@ -173,7 +167,7 @@ static int drop_mark(struct bulk_convert *c, struct span key)
 	pthread_rwlock_wrlock(&c->k->moving);
 	int rc = kv_get(state, NULL, KV_BODY, key, &c->chunk);
 
-	if (rc == ERR_NOT_FOUND || (rc == OK && !is_large(key, c->chunk.bytes)))
+	if (rc == ERR_NOT_FOUND || (rc == OK && !bulk_mover_takes(key, c->chunk.bytes)))
 		rc = kv_write(state, batch, false);
 	pthread_rwlock_unlock(&c->k->moving);
 	kv_batch_free(&batch);
@@ -190,7 +184,7 @@ static int follow_mark(void *data, struct span mark, struct span value)
 		return ERR_CORRUPT;
 	int rc = kv_get(c->k->state, NULL, KV_BODY, key, &c->chunk);
 
-	if (rc == OK && is_large(key, c->chunk.bytes))
+	if (rc == OK && bulk_mover_takes(key, c->chunk.bytes))
 		rc = convert_chunk(c, key, buf_span(&c->chunk));
 	else if (rc == OK || rc == ERR_NOT_FOUND)
 		rc = drop_mark(c, key);

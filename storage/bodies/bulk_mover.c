@@ -45,6 +45,12 @@ static struct span key_of(const struct move *move)
 	return span_of(move->key, move->key_bytes);
 }
 
+bool bulk_mover_takes(struct span key, size_t chunk_bytes)
+{
+	return chunk_bytes >= BULK_CHUNK_MIN_BYTES && chunk_bytes <= LOG_ENTRY_MAX_BYTES &&
+	       key.bytes <= CHUNK_RECORD_KEY_MAX_BYTES;
+}
+
 /* ---- changing rows; the caller holds k->moving ---- */
 
 /* BM2. Returns 1 if the chunk is still at its origin, and 0 if it is not. */

@@ -28,6 +28,9 @@ struct chunk_origin {
 	struct bulk_place place;
 };
 
+/* Returns true if the chunk is large, and so belongs in a compressed file. */
+bool bulk_mover_takes(struct span key, size_t chunk_bytes);
+
 /* `kv` comes from kv_bulk_new(), and outlives the result. Never NULL. */
 struct bulk_mover *bulk_mover_new(struct kv *kv);
 /* Discards what is not committed. Accepts NULL, leaves NULL. */

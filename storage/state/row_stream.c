@@ -86,7 +86,7 @@ static int take_row(void *data, struct span rest, struct span value)
 		kv_bulk_put_lost(k->batch, key);
 		buf_put_span(&k->lost, key);
 	} else if (table_family(parts.table) == KV_BODY && k->mover != NULL &&
-		   value.bytes >= BULK_CHUNK_MIN_BYTES && value.bytes <= LOG_ENTRY_MAX_BYTES) {
+		   bulk_mover_takes(key, value.bytes)) {
 		g_queue_push_tail(&k->chunks, g_bytes_new(key.at, key.bytes));
 		g_queue_push_tail(&k->chunks, g_bytes_new(value.at, value.bytes));
 	} else {
