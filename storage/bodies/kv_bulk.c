@@ -379,19 +379,14 @@ static struct kv_batch *batch_new(struct kv *kv)
 
 static void batch_free(struct kv_batch *b)
 {
-	state_batch(b)->kv->ops->batch_free(state_batch(b));
+	batch_of(b)->state->kv->ops->batch_free(batch_of(b)->state);
 	free(b);
-}
-
-static struct bulk_batch *batch_of(struct kv_batch *b)
-{
-	return (struct bulk_batch *)b;
 }
 
 static void batch_clear(struct kv_batch *b)
 {
 	batch_of(b)->has_bodies = batch_of(b)->has_marks = batch_of(b)->has_ranges = false;
-	state_batch(b)->kv->ops->batch_clear(state_batch(b));
+	batch_of(b)->state->kv->ops->batch_clear(batch_of(b)->state);
 }
 
 void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
@@ -405,11 +400,11 @@ static void batch_put(struct kv_batch *b, enum kv_family f, struct span key, str
 {
 	const struct kv_bulk *k = bulk_of(b->kv);
 
-	state_batch(b)->kv->ops->batch_put(state_batch(b), f, key, head, tail);
+	batch_of(b)->state->kv->ops->batch_put(batch_of(b)->state, f, key, head, tail);
 	if (f != KV_BODY && f != KV_PLACES)
 		return;
 	batch_of(b)->has_bodies = true;
-	if (f == KV_BODY && bulk_convert_mark(state_batch(b), key, head.bytes + tail.bytes))
+	if (f == KV_BODY && bulk_convert_mark(batch_of(b)->state, key, head.bytes + tail.bytes))
 		batch_of(b)->has_marks = true;
 	if (k->on_put != NULL)
 		k->on_put(k->put_data, key);
@@ -427,25 +422,25 @@ static void batch_put_place(struct kv_batch *b, enum kv_family f, struct span ke
 
 static void batch_delete(struct kv_batch *b, enum kv_family f, struct span key)
 {
-	const struct kv_ops *ops = state_batch(b)->kv->ops;
+	const struct kv_ops *ops = batch_of(b)->state->kv->ops;
 
-	ops->batch_delete(state_batch(b), f, key);
+	ops->batch_delete(batch_of(b)->state, f, key);
 	if (f != KV_BODY)
 		return;
 	batch_of(b)->has_bodies = true;
-	ops->batch_delete(state_batch(b), KV_PLACES, key);
+	ops->batch_delete(batch_of(b)->state, KV_PLACES, key);
 	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
 
 static void batch_delete_range(struct kv_batch *b, enum kv_family f, struct kv_range r)
 {
-	const struct kv_ops *ops = state_batch(b)->kv->ops;
+	const struct kv_ops *ops = batch_of(b)->state->kv->ops;
 
-	ops->batch_delete_range(state_batch(b), f, r);
+	ops->batch_delete_range(batch_of(b)->state, f, r);
 	if (f != KV_BODY)
 		return;
 	batch_of(b)->has_bodies = batch_of(b)->has_ranges = true;
-	ops->batch_delete_range(state_batch(b), KV_PLACES, r);
+	ops->batch_delete_range(batch_of(b)->state, KV_PLACES, r);
 }
 
 static int write_batch(struct kv *kv, struct kv_batch *b, bool sync)
@@ -454,9 +449,9 @@ static int write_batch(struct kv *kv, struct kv_batch *b, bool sync)
 
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
 	if (!batch_of(b)->has_bodies)
-		return noted(k, k->state->ops->write(k->state, state_batch(b), sync));
+		return noted(k, k->state->ops->write(k->state, batch_of(b)->state, sync));
 	pthread_rwlock_rdlock(&k->moving); /* BM2 */
-	int rc = k->state->ops->write(k->state, state_batch(b), sync);
+	int rc = k->state->ops->write(k->state, batch_of(b)->state, sync);
 
 	pthread_rwlock_unlock(&k->moving);
 	if (batch_of(b)->has_marks)

@@ -95,7 +95,7 @@ void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk
 {
 	assert(kv_has_bulk(b->kv) && chunk.bytes > 0);
 	b->kv->ops->batch_put(b, KV_BODY, key, chunk, span_of("", 0));
-	state_batch(b)->kv->ops->batch_delete(state_batch(b), KV_PLACES, key);
+	batch_of(b)->state->kv->ops->batch_delete(batch_of(b)->state, KV_PLACES, key);
 	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
 

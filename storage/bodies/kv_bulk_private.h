@@ -51,9 +51,9 @@ static inline struct kv_bulk *bulk_of(struct kv *kv)
 	return (struct kv_bulk *)kv;
 }
 
-static inline struct kv_batch *state_batch(struct kv_batch *b)
+static inline struct bulk_batch *batch_of(struct kv_batch *b)
 {
-	return ((struct bulk_batch *)b)->state;
+	return (struct bulk_batch *)b;
 }
 
 static inline struct kv_snapshot *state_snapshot(const struct kv_snapshot *s)
