@@ -567,5 +567,11 @@ struct bulk_totals bulk_totals(struct bulk *b)
 
 uint64_t bulk_bytes(struct bulk *b)
 {
-	return bulk_totals(b).bytes;
+	uint64_t bytes = 0;
+
+	pthread_mutex_lock(&b->lock);
+	for (size_t i = 0; i < b->count; i++)
+		bytes += b->files[i].bytes;
+	pthread_mutex_unlock(&b->lock);
+	return bytes;
 }
