@@ -37,6 +37,7 @@ struct bulk_convert {
 	bool has_garbage;       /* the scan has moved chunks, or is resumed */
 	bool has_scan_to_end;
 
+	bool may_move;
 	struct convert_step step;
 };
 
@@ -135,13 +136,17 @@ static int recover_from(struct bulk_convert *c, int rc)
 
 static bool is_step_full(const struct bulk_convert *c)
 {
-	return c->step.read_bytes >= TEST_BOUND("TIDEMARK_BULK_STEP_BYTES", STEP_BYTES);
+	return c->step.is_blocked ||
+	       c->step.read_bytes >= TEST_BOUND("TIDEMARK_BULK_STEP_BYTES", STEP_BYTES);
 }
 
 static int convert_chunk(struct bulk_convert *c, struct span key, struct span chunk)
 {
 	c->step.read_bytes += ROW_COST_BYTES + chunk.bytes;
 	if (!bulk_mover_takes(key, chunk.bytes))
+		return OK;
+	c->step.is_blocked = !c->may_move;
+	if (c->step.is_blocked)
 		return OK;
 	c->step.moved_bytes += chunk.bytes;
 	return bulk_mover_add(c->mover, key, chunk, &(struct chunk_origin){ .kind = ORIGIN_ROW });
@@ -152,7 +157,8 @@ static int scan_row(void *data, struct span key, struct span value)
 	struct bulk_convert *c = data;
 	int rc = convert_chunk(c, key, value);
 
-	kv_key_above(&c->next, key);
+	if (!c->step.is_blocked)
+		kv_key_above(&c->next, key);
 	return rc < 0 ? rc : is_step_full(c);
 }
 
@@ -188,7 +194,10 @@ static int follow_mark(void *data, struct span mark, struct span value)
 		rc = convert_chunk(c, key, buf_span(&c->chunk));
 	else if (rc == OK || rc == ERR_NOT_FOUND)
 		rc = drop_mark(c, key);
-	kv_key_above(&c->next, mark);
+	if (c->step.is_blocked)
+		atomic_store(&c->k->has_marks, true);
+	else
+		kv_key_above(&c->next, mark);
 	return rc < 0 ? rc : is_step_full(c);
 }
 
@@ -234,11 +243,12 @@ static int follow_marks(struct bulk_convert *c)
 	return commit(c);
 }
 
-int bulk_convert_step(struct bulk_convert *c, struct convert_step *ret)
+int bulk_convert_step(struct bulk_convert *c, bool may_move, struct convert_step *ret)
 {
 	int rc = OK;
 
 	assert(bulk_compresses(c->k->bulk));
+	c->may_move = may_move;
 	c->step = (struct convert_step){ 0 };
 	if (kv_bulk_is_in_doubt(c->k))
 		rc = ERR_CORRUPT;
@@ -248,6 +258,9 @@ int bulk_convert_step(struct bulk_convert *c, struct convert_step *ret)
 	}
 	if (rc == OK)
 		rc = c->phase == PHASE_SCAN ? scan_rows(c) : follow_marks(c);
+	if (rc > 0 && c->step.is_blocked)
+		rc = bulk_mover_commit(c->mover);
+	c->step.is_scanning = c->phase == PHASE_SCAN;
 	*ret = c->step;
 	return recover_from(c, rc);
 }

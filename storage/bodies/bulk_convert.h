@@ -27,11 +27,14 @@ struct convert_step {
 	uint64_t moved_bytes; /* which are now garbage in state/ */
 	/* The scan has reached its end, and may have left much garbage, also before a restart. */
 	bool has_scanned;
+	bool is_blocked;  /* by a chunk that it was not allowed to move */
+	bool is_scanning; /* so an earlier process may have left garbage */
 };
 
-/* Converts a few megabytes. bulk_compresses() must be true. Returns 1 if there is more to do, 0 if
- * there is not, or an error, after which it can be called again. */
-int bulk_convert_step(struct bulk_convert *c, struct convert_step *ret);
+/* Converts a few megabytes. Unless it `may_move`, it only looks for the next large chunk.
+ * bulk_compresses() must be true. Returns 1 if there is more to do, 0 if there is not or it is
+ * blocked, or an error, after which it can be called again. */
+int bulk_convert_step(struct bulk_convert *c, bool may_move, struct convert_step *ret);
 /* Ends the current file, for which an erasure would otherwise wait. */
 int bulk_convert_pause(struct bulk_convert *c);
 /* Records that the scan's garbage is reclaimed. Until then, each start reports `has_scanned`. */

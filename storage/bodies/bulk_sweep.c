@@ -20,6 +20,7 @@ enum {
 	STEP_PLACES = 20000,  /* looked at in one step, */
 	STEP_BYTES = 4 << 20, /* or moved */
 	PLACE_COST_BYTES = 64,
+	SCARCE_FILES = 4,
 	STEPS_FIRST = 10,
 	STEPS_BETWEEN = 300, /* passes, */
 	MANY_CHUNKS = 512,   /* ... unless more were deleted */
@@ -169,6 +170,13 @@ static struct counted *counted_of(const struct bulk_sweep *s, uint32_t file)
 {
 	return s->count == 0 ? NULL
 			     : bsearch(&file, s->files, s->count, sizeof(*s->files), file_compare);
+}
+
+/* A small disk can count as nearly full for months, with a fifth of it free. */
+static bool is_space_scarce(const struct bulk_sweep *s)
+{
+	return atomic_load(&s->hurries) &&
+	       bulk_free_bytes(s->k->bulk) < SCARCE_FILES * bulk_file_bytes(s->k->bulk);
 }
 
 /* What the last pass found out of a file goes on to hold. */
@@ -358,7 +366,7 @@ static void choose_files(struct bulk_sweep *s)
 		.compresses = bulk_compresses(s->k->bulk),
 		.empties_landing = s->empties_landing,
 		.expects_deletions = atomic_load(&s->expects_deletions),
-		.is_scarce = atomic_load(&s->hurries),
+		.is_scarce = is_space_scarce(s),
 	};
 	g_autofree struct file_usage **files = g_new(struct file_usage *, s->count + 1);
 

@@ -60,6 +60,7 @@ static void end_run(struct reclaimer *r, int rc, uint64_t now_ms)
 	r->is_running = false;
 	if (r->serves_request) {
 		r->next_attempt_ms = rc == OK ? 0 : now_ms + RETRY_SECONDS * 1000ULL;
+		atomic_store(&r->lacks_space, rc == ERR_NO_SPACE);
 		atomic_store(&r->is_requested, rc != OK);
 	} else if (rc == OK && r->written_bytes > 0) {
 		log_info("space of packed bodies reclaimed",
@@ -103,6 +104,11 @@ void reclaimer_request(struct reclaimer *r)
 bool reclaimer_is_requested(const struct reclaimer *r)
 {
 	return atomic_load(&r->is_requested);
+}
+
+bool reclaimer_lacks_space(const struct reclaimer *r)
+{
+	return atomic_load(&r->lacks_space);
 }
 
 void reclaimer_free(struct reclaimer *r)

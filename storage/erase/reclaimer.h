@@ -34,6 +34,7 @@ struct reclaimer {
 	const _Atomic bool *cancel; /* ends a step early */
 
 	_Atomic bool is_requested;
+	_Atomic bool lacks_space; /* the last run for the request has failed for that reason */
 	uint64_t next_attempt_ms; /* at serving the request */
 	bool serves_request;      /* the current run does */
 	bool has_seen_packs;      /* since the process started */
@@ -53,5 +54,6 @@ void reclaimer_free(struct reclaimer *r);
  * the next one must wait for that. Thread: any. */
 void reclaimer_request(struct reclaimer *r);
 bool reclaimer_is_requested(const struct reclaimer *r);
+bool reclaimer_lacks_space(const struct reclaimer *r);
 
 #endif

@@ -8,6 +8,7 @@
 #include "storage/base/periodic.h"
 #include "storage/bodies/bulk_convert.h"
 #include "storage/bodies/bulk_sweep.h"
+#include "storage/kv/kv_file.h"
 #include "storage/kv/room.h"
 
 #include <assert.h>
@@ -17,9 +18,10 @@
 enum {
 	TICK_MILLISECONDS = 1000,
 	DELAY_SECONDS = 60,
-	STUCK_DELAYS = 60,     /* between attempts at landing files that could not be emptied */
-	SPARED_DISK_PART = 32, /* which the conversion leaves free */
-	RECLAIM_PART = 8,      /* of the blob files must be converted before they are rewritten */
+	STUCK_DELAYS = 60,        /* between attempts at landing files that could not be emptied */
+	SPARED_DISK_PART = 32,    /* which the conversion leaves free */
+	SMALLEST_ROUND_PART = 64, /* of the blob files, which each round rewrites */
+	RECLAIM_PART = 8, /* of the blob files must be converted before they are rewritten */
 };
 
 /* A value, and since when it has had that value. */
@@ -48,8 +50,11 @@ struct sweeper {
 	struct bulk_convert *conversion;
 	uint64_t next_conversion_ms;
 	uint64_t converted_bytes; /* since the garbage was last reclaimed */
-	uint64_t budget_bytes;    /* for converted_bytes; 0: there is none yet */
-	bool awaits_reclaimer, has_scanned;
+	uint64_t budget_bytes;    /* for converted_bytes */
+	uint64_t largest_blob_bytes;
+	bool has_measured; /* those two */
+	bool awaits_reclaimer, has_reclaimed, has_scanned;
+	bool has_logged_stall; /* since the last chunk was converted */
 };
 
 static uint64_t delay_ms(void)
@@ -128,23 +133,69 @@ static void tend_landing_files(struct sweeper *s, uint64_t now_ms)
 
 /* ---- the conversion ---- */
 
-static uint64_t conversion_budget(const struct sweeper *s)
+static uint64_t blob_bytes(const struct sweeper *s)
+{
+	uint64_t bytes = 0;
+
+	(void)kv_figure(s->o.db->state_kv, "rocksdb.live-blob-file-size", &bytes);
+	return bytes;
+}
+
+static uint64_t largest_blob_bytes(const struct sweeper *s)
+{
+	struct kv_file *files;
+	size_t count = kv_files(s->o.db->state_kv, &files);
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < count; i++)
+		if (files[i].kind == KV_FILE_BLOB)
+			bytes = MAX(bytes, files[i].bytes);
+	free(files);
+	return bytes;
+}
+
+/* The reclaimer rewrites a blob file only if all of it fits into three quarters of the space. */
+static bool may_reclaim(const struct sweeper *s)
+{
+	return bulk_free_bytes(s->o.db->bulk) / 4 * 3 > s->largest_blob_bytes;
+}
+
+static uint64_t spared_bytes(const struct sweeper *s)
 {
 	struct room_figures f;
 
 	room_figures(s->o.db->room, &f);
-	uint64_t free_bytes = bulk_free_bytes(s->o.db->bulk);
-	uint64_t spared = f.total_bytes / SPARED_DISK_PART;
-
-	return free_bytes > spared ? MIN(free_bytes / 2, free_bytes - spared) : 0;
+	return MAX(f.total_bytes / SPARED_DISK_PART, s->largest_blob_bytes / 2 * 3);
 }
 
-static bool has_much_garbage(const struct sweeper *s)
+static uint64_t space_to_convert(const struct sweeper *s)
 {
-	uint64_t blob_bytes = 0;
+	return spared_bytes(s) + blob_bytes(s) / SMALLEST_ROUND_PART;
+}
 
-	(void)kv_figure(s->o.db->state_kv, "rocksdb.live-blob-file-size", &blob_bytes);
-	return s->converted_bytes > blob_bytes / RECLAIM_PART;
+/* Whether the disk counts as nearly full does not matter: a round can cause that on a small disk,
+ * and it then lasts until a quarter is free. */
+static bool has_budget(struct sweeper *s)
+{
+	uint64_t free_bytes = bulk_free_bytes(s->o.db->bulk);
+
+	if (!s->has_measured && s->converted_bytes == 0) {
+		s->largest_blob_bytes = largest_blob_bytes(s);
+		s->budget_bytes = free_bytes > space_to_convert(s)
+					  ? MIN(free_bytes / 2, free_bytes - spared_bytes(s))
+					  : 0;
+		s->has_measured = true;
+	}
+	return s->converted_bytes < s->budget_bytes && free_bytes > spared_bytes(s);
+}
+
+static void log_stall(struct sweeper *s)
+{
+	if (!s->has_logged_stall)
+		log_warn("large bodies stay in state/ until more disk space is free",
+			 LOG_U64("free_bytes", bulk_free_bytes(s->o.db->bulk)),
+			 LOG_U64("needed_bytes", space_to_convert(s)));
+	s->has_logged_stall = true;
 }
 
 static void request_reclaim(struct sweeper *s)
@@ -154,25 +205,21 @@ static void request_reclaim(struct sweeper *s)
 	s->awaits_reclaimer = true;
 }
 
-/* Returns false while the conversion has to wait for space. */
-static bool has_budget(struct sweeper *s)
+/* Returns false while the reclaimer has not freed the garbage of the last round. */
+static bool end_round(struct sweeper *s)
 {
-	if (s->awaits_reclaimer && reclaimer_is_requested(s->o.reclaimer))
+	if (reclaimer_is_requested(s->o.reclaimer)) {
+		if (reclaimer_lacks_space(s->o.reclaimer))
+			log_stall(s);
 		return false;
-	if (s->awaits_reclaimer)
-		s->converted_bytes = s->budget_bytes = 0;
-	s->awaits_reclaimer = false;
+	}
+	s->converted_bytes = 0;
+	s->awaits_reclaimer = s->has_measured = false;
+	s->has_reclaimed = true;
 	if (s->has_scanned && bulk_convert_end_scan(s->conversion) == OK)
 		log_info("large bodies have been moved from state/ to bulk/");
 	s->has_scanned = false;
-	if (s->budget_bytes == 0)
-		s->budget_bytes = conversion_budget(s);
-	if (s->converted_bytes < s->budget_bytes && conversion_budget(s) > 0 &&
-	    !room_is_scarce(s->o.db->room))
-		return true;
-	if (s->converted_bytes > 0)
-		request_reclaim(s);
-	return false;
+	return true;
 }
 
 /* Returns true if another step should follow soon. */
@@ -180,17 +227,29 @@ static bool convert_some(struct sweeper *s, uint64_t now_ms, uint64_t *ret_bytes
 {
 	struct convert_step step;
 
-	if (now_ms < s->next_conversion_ms || !has_budget(s))
+	if (now_ms < s->next_conversion_ms || (s->awaits_reclaimer && !end_round(s)) ||
+	    room_is_short(s->o.db->room))
 		return false;
-	int rc = bulk_convert_step(s->conversion, &step);
+	int rc = bulk_convert_step(s->conversion, has_budget(s), &step);
 
 	*ret_bytes = step.read_bytes;
 	s->converted_bytes += step.moved_bytes;
 	s->has_scanned = step.has_scanned;
-	if (step.has_scanned || (rc == 0 && has_much_garbage(s)))
+	s->has_logged_stall = s->has_logged_stall && step.moved_bytes == 0;
+	/* The previous process may have used up the space, and not reclaimed it. */
+	if (step.is_blocked &&
+	    (s->converted_bytes > 0 || (step.is_scanning && !s->has_reclaimed && may_reclaim(s)))) {
 		request_reclaim(s);
-	if (rc <= 0)
+		return false;
+	}
+	if (step.is_blocked)
+		log_stall(s);
+	else if (step.has_scanned || (rc == 0 && s->converted_bytes > blob_bytes(s) / RECLAIM_PART))
+		request_reclaim(s);
+	if (rc <= 0) {
 		s->next_conversion_ms = now_ms + delay_ms();
+		s->has_measured = false;
+	}
 	return rc > 0;
 }
 

@@ -4,7 +4,8 @@
  *   - It ends a landing file that has not grown for a minute, and compresses the landing files a
  *     minute after the log has released them. Both wait until 1/BULK_SWEEP_PART of bulk/ is due.
  *   - The conversion leaves garbage in all blob files, which only a rewrite frees. It therefore
- *     uses half of the free space at a time, and then waits for reclaimer.h.
+ *     uses half of the free space at a time, and then waits for reclaimer.h. It always leaves
+ *     enough for the rewrite of one blob file, and logs once if it therefore cannot continue.
  *   - A backup's copy has links to all files, so that a move would free nothing. All work pauses
  *     meanwhile, except for sweeps on a disk that is nearly full.
  *   - The conversion also pauses for an erasure.

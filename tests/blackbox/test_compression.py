@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("examines the 
 
 LARGE = 100_000  # one chunk
 CONVERTED = "large bodies have been moved from state/ to bulk/"
+STALLED = "large bodies stay in state/ until more disk space is free"
 LIMIT = compressed.LIMIT_SECONDS
 
 
@@ -164,8 +165,8 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
 
 
 @pytest.mark.slow
-def test_the_conversion_needs_less_free_space_than_its_result(node):
-    """Half of the free space must still hold a blob file, of up to 64 MiB."""
+def test_the_conversion_asks_for_space_and_needs_less_than_its_result(node):
+    """With 130 MiB free, the disk is 85 % full. The blob files have up to 64 MiB."""
     try:
         disk = disks.SmallDisk(node.data)
     except OSError as e:
@@ -180,9 +181,16 @@ def test_the_conversion_needs_less_free_space_than_its_result(node):
         assert node.stop() == 0
         os.remove(os.path.join(node.data, "reserve"))
         in_state = bytes_in(node.data, "state/*")
-        disk.narrow(260 << 20)
+        disk.mount("remount,size=%d" % (870 << 20))
+        filler, reserve = os.path.join(node.data, "filler"), (870 << 20) // 16
+        with open(filler, "wb") as f:
+            os.posix_fallocate(f.fileno(), 0,
+                               shutil.disk_usage(node.data).free - reserve - (29 << 20))
         restart(node, SOON)
+        node.wait_log(STALLED, LIMIT)
+        os.truncate(filler, os.path.getsize(filler) - (101 << 20))
         node.wait_log(CONVERTED, LIMIT)
+        assert sum(STALLED in line for line in node.logs) == 1
         assert bytes_in(node.data, "bulk/*") > 260 << 20
         assert bytes_in(node.data, "state/*") < in_state / 20
         assert not [line for line in node.logs if "level=error" in line]

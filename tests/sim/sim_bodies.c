@@ -114,7 +114,7 @@ static void convert(void)
 
 	if (!sim.is_finalized)
 		return;
-	(void)bulk_convert_step(sim.conversion, &step);
+	(void)bulk_convert_step(sim.conversion, sim_chance(&sim.random, 90), &step);
 	if (step.has_scanned)
 		(void)bulk_convert_end_scan(sim.conversion);
 }
