@@ -175,6 +175,19 @@ static bool is_our_turn(const struct repair_peers *peers)
 	return true;
 }
 
+/* Returns the space that a rebuild may still take. A small disk counts as nearly full too early for
+ * that, so it only has to keep half as much free as its reserve takes. */
+static uint64_t space_for_copy(const struct scrubber *s)
+{
+	uint64_t free_bytes = bulk_free_bytes(s->o.db->bulk);
+	struct room_figures f;
+
+	room_figures(s->o.db->room, &f);
+	uint64_t spared = MIN(f.total_bytes / ROOM_RESERVE_PART / 2, 2 * ROOM_RESERVE_MAX_BYTES);
+
+	return room_is_short(s->o.db->room) ? 0 : free_bytes - MIN(free_bytes, spared);
+}
+
 static bool has_space_for_copy(struct scrubber *s)
 {
 	struct kv_file *files;
@@ -184,7 +197,7 @@ static bool has_space_for_copy(struct scrubber *s)
 	for (size_t i = 0; i < count; i++)
 		bytes += files[i].bytes;
 	free(files);
-	return !room_is_scarce(s->o.db->room) && bytes < bulk_free_bytes(s->o.db->bulk);
+	return bytes < space_for_copy(s);
 }
 
 struct rebuild_run {
@@ -198,7 +211,7 @@ static bool rebuild_step(void *data, size_t bytes)
 {
 	struct scrubber *s = ((struct rebuild_run *)data)->scrubber;
 
-	return scrub_pacer(s).step(s, bytes) && !room_is_scarce(s->o.db->room);
+	return scrub_pacer(s).step(s, bytes) && space_for_copy(s) > 0;
 }
 
 static bool rebuild_sleep(void *data, unsigned milliseconds)

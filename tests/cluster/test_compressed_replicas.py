@@ -1,9 +1,11 @@
 """The replicas compress their large bodies after `finalize`, and repair them for each other."""
 import random
+import shutil
 
 import pytest
 
-from lib.bitflips import append_all, files, flip_anywhere, flip_in_mail, scrub
+from accidents import mounted
+from lib.bitflips import append_all, files, flip_anywhere, flip_in_mail, random_mail, scrub
 from lib.compressed import (AS_RELEASED, LIMIT_SECONDS, NEVER, SOON, await_compression, bytes_in,
                             wordy_mail)
 from lib.lost_bodies import erase
@@ -11,7 +13,7 @@ from lib.server import with_hooks
 from lib.waiting import wait_until
 from repairs import assert_repaired
 
-LARGE = 300_000
+LARGE, DISK_BYTES = 300_000, 160 << 20
 
 
 @pytest.fixture(autouse=True)
@@ -67,16 +69,23 @@ def test_a_snapshot_goes_into_compressed_files(make_cluster):
 
 @pytest.mark.slow
 def test_nodes_that_are_85_percent_full_repair_each_kind_of_file(make_cluster):
-    """All nodes have damage, in other messages."""
-    cluster = make_cluster(partitions=2, env=SOON, small_disks=(1, 2, 3))
-    account, mails = fill(cluster, 20)
-    await_compression_everywhere(cluster)
+    """All nodes have damage, in other messages. The copy of state/ leaves less than 12 % free."""
+    cluster = mounted(make_cluster, partitions=2, small_disks=(1, 2, 3), disk_bytes=DISK_BYTES,
+                      env={**SOON, "TIDEMARK_BULK_FILE_BYTES": str(2 << 20)})
+    rng, account, mails = random.Random(1), cluster.account(), []
+
+    def settled_free_share():
+        await_compression_everywhere(cluster)
+        return max(shutil.disk_usage(cluster.data(n)).free for n in cluster.ids()) / DISK_BYTES
+    with cluster.connect(1, account) as c:
+        while (share := settled_free_share()) > 0.15:
+            for _ in range(1 + int((share - 0.15) * DISK_BYTES * 0.7 / LARGE)):
+                new = [random_mail(rng, LARGE), random_mail(rng, LARGE // 20)]
+                append_all(c, new)
+                mails += new
     for i, n in enumerate(cluster.ids()):
-        disk = cluster.disks[n]
-        disk.narrow(2000 << 20)
-        with open(cluster.data(n) + "/other mail", "wb") as f:
-            f.write(bytes(1650 << 20))
-        flip_in_mail(cluster.data(n), "bulk/*.zst", mails[i])
+        flip_in_mail(cluster.data(n), "bulk/*.zst", mails[2 * i])
+        flip_in_mail(cluster.data(n), "state/*.blob", mails[2 * i + 1])
         flip_anywhere(random.Random(i), cluster.data(n), "state/*.sst")
     assert all(node["found"] > 0 for node in scrub(cluster.admin(1), "--now")[1])
     assert_repaired(cluster, [(account, mails)])
