@@ -192,7 +192,7 @@ static int erase_bulk(struct erase_pass *p)
 	struct db *db = p->o.db;
 
 	if (!p->bulk.is_begun)
-		erase_aside_list_spared(p->o.aside, &p->bulk.spared);
+		erase_facts_list_spared(erase_aside_facts(p->o.aside), &p->bulk.spared);
 	int rc = bulk_sweep_erase(db->state_kv, &p->bulk);
 
 	p->written_bytes = p->bulk.written_bytes;
@@ -228,7 +228,7 @@ static int erase_items_aside(struct erase_pass *p)
 	int rc = erase_aside_step(p->o.aside);
 
 	if (rc == OK)
-		erase_aside_note_swept(p->o.aside, &p->bulk);
+		erase_facts_note_swept(erase_aside_facts(p->o.aside), &p->bulk);
 	return rc;
 }
 

@@ -56,7 +56,7 @@ static void take_suspects(struct eraser *e, partition_id id, int64_t now)
 		rows.since = known->collected_at;
 	add_pending(e, rows.since);
 	if (rows.since != 0)
-		erase_aside_suspect(e->aside, id);
+		erase_facts_suspect(erase_aside_facts(e->aside), id);
 }
 
 static void take_deletions(struct eraser *e, int64_t now)
@@ -66,7 +66,7 @@ static void take_deletions(struct eraser *e, int64_t now)
 
 	add_pending(e, t.oldest_account);
 	for (unsigned i = 0; t.has_unknown_partitions && i < s->partition_count; i++) {
-		erase_aside_suspect(e->aside, (partition_id){ (uint16_t)i });
+		erase_facts_suspect(erase_aside_facts(e->aside), (partition_id){ (uint16_t)i });
 		e->must_recount[i] = true;
 	}
 	if (e->settings.includes_messages && s->tracks_messages == 0) {
@@ -78,7 +78,7 @@ static void take_deletions(struct eraser *e, int64_t now)
 		return;
 	add_pending(e, t.oldest_message);
 	if (t.oldest_message != 0)
-		erase_aside_note_messages(e->aside);
+		erase_facts_note_messages(erase_aside_facts(e->aside));
 	if (t.newest_message > s->newest_message)
 		s->newest_message = t.newest_message;
 }
@@ -99,7 +99,7 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 		rc = store_applied(s, id, &applied);
 	store_snapshot_close(&s);
 	if (rc != OK) {
-		erase_aside_note_unreadable(e->aside, id);
+		erase_facts_note_unreadable(erase_aside_facts(e->aside), id);
 		return;
 	}
 	bool is_replaced = generation != known->generation;
@@ -116,9 +116,9 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 		add_pending(e, unknown_time(e, now));
 	if (is_replaced || known->in_sync_at == 0)
 		known->in_sync_at = e->db->identity.clustered && applied.seq.v > 0 ? now : 0;
-	erase_aside_count(e->aside, id, counts.deleted, e->lost_account[id.v]);
+	erase_facts_count(erase_aside_facts(e->aside), id, counts.deleted, e->lost_account[id.v]);
 	if (is_replaced || is_rolled_back)
-		erase_aside_suspect(e->aside, id);
+		erase_facts_suspect(erase_aside_facts(e->aside), id);
 	known->generation = generation;
 	known->deleted_accounts = (int64_t)counts.deleted;
 	e->is_unchecked[id.v] = false;

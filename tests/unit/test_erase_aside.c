@@ -24,9 +24,9 @@ START_TEST(skipped_account_ids_are_no_deletion)
 	struct aside_item item;
 
 	ck_assert_int_eq(aside_create(d.path, ASIDE_DISCARDED, 0, &item), OK);
-	erase_aside_count(a, (partition_id){ 0 }, 3 + LOSS_MARGIN, false);
+	erase_facts_count(erase_aside_facts(a), (partition_id){ 0 }, 3 + LOSS_MARGIN, false);
 	ck_assert(!blocks_after_pass(a, &item, INT64_MAX));
-	erase_aside_count(a, (partition_id){ 0 }, 4 + 2 * LOSS_MARGIN, false);
+	erase_facts_count(erase_aside_facts(a), (partition_id){ 0 }, 4 + 2 * LOSS_MARGIN, false);
 	ck_assert(blocks_after_pass(a, &item, 0));
 	erase_aside_free(a);
 	dir_remove(&d);
@@ -65,7 +65,7 @@ START_TEST(a_pass_deletes_no_item)
 	ck_assert_int_eq(aside_create(d.path, ASIDE_REPLACED, ASIDE_ALL_PARTITIONS, &kept), OK);
 	ck_assert_int_eq(aside_protect(&kept), OK);
 	for (; state.running < 1236; state.running++) {
-		erase_aside_count(a, (partition_id){ 0 }, 1, true);
+		erase_facts_count(erase_aside_facts(a), (partition_id){ 0 }, 1, true);
 		ck_assert(blocks_after_pass(a, &kept, 0));
 		ck_assert_int_eq(erase_aside_update(a, 0).blocked_since, 1234);
 	}
@@ -84,7 +84,7 @@ static unsigned spared_after_start(const char *dir, const struct erasure_state *
 	struct erase_aside *a = erase_aside_new(dir, true, state);
 	struct partition_set spared;
 
-	erase_aside_list_spared(a, &spared);
+	erase_facts_list_spared(erase_aside_facts(a), &spared);
 	erase_aside_free(a);
 	return spared.bits[0];
 }
@@ -102,10 +102,10 @@ START_TEST(only_partitions_without_unerased_accounts_are_spared)
 
 	ck_assert_uint_eq(spared_after_start(d.path, &state), 4);
 	partition_set_add(&pass.lacking, 1);
-	erase_aside_note_swept(a, &pass);
+	erase_facts_note_swept(erase_aside_facts(a), &pass);
 	(void)erase_aside_update(a, 0);
 	ck_assert_uint_eq(spared_after_start(d.path, &state), 5);
-	erase_aside_note_unreadable(a, (partition_id){ 2 });
+	erase_facts_note_unreadable(erase_aside_facts(a), (partition_id){ 2 });
 	(void)erase_aside_update(a, 0);
 	ck_assert_uint_eq(spared_after_start(d.path, &state), 1);
 
