@@ -173,6 +173,7 @@ def test_the_conversion_asks_for_space_and_needs_less_than_its_result(node):
         pytest.skip("cannot mount a tmpfs: %s" % e)
     try:
         node.extra += "search: {index: false}\nerasure: {rate: 1G}\n"
+        del node.args[-2:]  # --collect-after; an upload may take longer than a second
         restart(node, {**AS_RELEASED, "TIDEMARK_BULK_FILE_BYTES": str(4000 << 20)})
         names = [fill(node, i % 2, [random_mail(random.Random(i * 100 + k), 5_000_000)
                                     for k in range(40)]) for i in range(2)]
