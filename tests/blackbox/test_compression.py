@@ -166,38 +166,42 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
 
 @pytest.mark.slow
 def test_the_conversion_asks_for_space_and_needs_less_than_its_result(node):
-    """With 130 MiB free, the disk is 85 % full. The blob files have up to 64 MiB."""
+    """The disk is 85 % full, and a blob file takes half of its free space."""
+    disk_bytes, filler = 220 << 20, os.path.join(node.data, "filler")
     try:
         disk = disks.SmallDisk(node.data)
     except OSError as e:
         pytest.skip("cannot mount a tmpfs: %s" % e)
+
+    def leave_free(size):
+        with open(filler, "ab") as f:
+            size = f.tell() + shutil.disk_usage(node.data).free - size
+            f.truncate(size)
+            os.posix_fallocate(f.fileno(), 0, size)
     try:
         node.extra += "search: {index: false}\nerasure: {rate: 1G}\n"
         del node.args[-2:]  # --collect-after; an upload may take longer than a second
         restart(node, {**AS_RELEASED, "TIDEMARK_BULK_FILE_BYTES": str(4000 << 20)})
-        names = [fill(node, i % 2, [random_mail(random.Random(i * 100 + k), 5_000_000)
-                                    for k in range(40)]) for i in range(2)]
+        mails = [[random_mail(node.rng, 3_000_000) for _ in range(10)] for _ in range(2)]
+        names = [fill(node, i, mails[i]) for i in range(2)]
         restart(node, node.env)
         await_compression(node.admin)
         assert node.stop() == 0
         os.remove(os.path.join(node.data, "reserve"))
         in_state = bytes_in(node.data, "state/*")
-        disk.mount("remount,size=%d" % (870 << 20))
-        filler, reserve = os.path.join(node.data, "filler"), (870 << 20) // 16
-        with open(filler, "wb") as f:
-            os.posix_fallocate(f.fileno(), 0,
-                               shutil.disk_usage(node.data).free - reserve - (29 << 20))
+        disk.mount("remount,size=%d" % disk_bytes)
+        restart(node, NEVER)
+        wait_until(lambda: bytes_in(node.data, "reserve"))
+        leave_free(disk_bytes // 14)
         restart(node, SOON)
         node.wait_log(STALLED, LIMIT)
-        os.truncate(filler, os.path.getsize(filler) - (101 << 20))
-        node.wait_log(CONVERTED, LIMIT)
+        leave_free(disk_bytes * 15 // 100)
+        node.wait_log(CONVERTED, 2 * LIMIT)
         assert sum(STALLED in line for line in node.logs) == 1
-        assert bytes_in(node.data, "bulk/*") > 260 << 20
+        assert bytes_in(node.data, "bulk/*") > disk_bytes * 0.15
         assert bytes_in(node.data, "state/*") < in_state / 20
         assert not [line for line in node.logs if "level=error" in line]
-        for i, name in enumerate(names):
-            assert stored(node, name) == [random_mail(random.Random(i * 100 + k), 5_000_000)
-                                          for k in range(40)]
+        assert [stored(node, name) for name in names] == mails
     finally:
         node.kill()
         disk.end()

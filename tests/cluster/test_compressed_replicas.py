@@ -13,7 +13,7 @@ from lib.server import with_hooks
 from lib.waiting import wait_until
 from repairs import assert_repaired
 
-LARGE, DISK_BYTES = 300_000, 160 << 20
+LARGE, DISK_BYTES = 300_000, 128 << 20
 
 
 @pytest.fixture(autouse=True)
@@ -75,7 +75,9 @@ def test_nodes_that_are_85_percent_full_repair_each_kind_of_file(make_cluster):
     rng, account, mails = random.Random(1), cluster.account(), []
 
     def settled_free_share():
-        await_compression_everywhere(cluster)
+        """The sweeper waits until enough is due."""
+        wait_until(lambda: all(bytes_in(cluster.data(n), "bulk/*.bulk") < DISK_BYTES / 64
+                               for n in cluster.ids()), LIMIT_SECONDS, 0.5)
         return max(shutil.disk_usage(cluster.data(n)).free for n in cluster.ids()) / DISK_BYTES
     with cluster.connect(1, account) as c:
         while (share := settled_free_share()) > 0.15:
