@@ -183,7 +183,8 @@ static uint64_t space_for_copy(const struct scrubber *s)
 	struct room_figures f;
 
 	room_figures(s->o.db->room, &f);
-	uint64_t spared = MIN(f.total_bytes / ROOM_RESERVE_PART / 2, 2 * ROOM_RESERVE_MAX_BYTES);
+	uint64_t spared =
+		MIN(f.total_bytes / ROOM_RESERVE_PART / 2, UINT64_C(2) * ROOM_RESERVE_MAX_BYTES);
 
 	return room_is_short(s->o.db->room) ? 0 : free_bytes - MIN(free_bytes, spared);
 }
