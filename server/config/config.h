@@ -200,6 +200,12 @@ struct config {
 		uint64_t domain_hour_max, domain_day_max;
 		uint64_t counter_timeout_ms;
 		bool limits_smtp;
+		/* Only `tidemark mta rspamd` reads these three. */
+		bool checks_from, enforces_dmarc;
+		struct config_strings forwarders;
+		const char *spf_name;               /* NULL: SPF records refer to the MX records */
+		struct config_strings spf_networks; /* network.h */
+		const char *dmarc_reports;          /* NULL: the domain's postmaster */
 	} sending;
 
 	struct { /* scripts for incoming mail */
@@ -209,6 +215,7 @@ struct config {
 		uint64_t timeout_ms;
 		const char *spam_header; /* NULL: spamtest is not there */
 		uint64_t spam_score;
+		uint64_t redirects_max;
 		uint64_t vacation_sender; /* enum config_vacation_sender */
 	} sieve;
 

@@ -148,6 +148,22 @@ static const struct option rows[] = {
 	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Count the recipients that users submit to the MTA, through mta.policy, and defer "
 		 "those beyond the sending limits." },
+	{ "sending.check-from", OPTION_BOOL, AT(sending.checks_from), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Make rspamd refuse a user's message with a From address in another hosted "
+		 "domain, unless the account may use it. After a change, print "
+		 "`tidemark mta rspamd --lua` again." },
+	{ "sending.enforce-dmarc", OPTION_BOOL, AT(sending.enforces_dmarc), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Make rspamd refuse incoming mail that fails a DMARC policy of p=reject, or has "
+		 "several From addresses. After a change, print `tidemark mta rspamd --lua` "
+		 "again." },
+	{ "sending.forwarders", OPTION_STRINGS, AT(sending.forwarders),
+	  .flaw = network_or_host_flaw, .allowed = "ADDRESS/BITS, ADDRESS or a domain",
+	  .max = CONFIG_LIST_MAX, .preset = "[]", .reloadable = true,
+	  .doc = "Forwarders and mailing lists that are exempt from sending.enforce-dmarc. A "
+		 "domain matches an envelope sender that passes SPF. After a change, print "
+		 "`tidemark mta rspamd --lua` again." },
 	{ "sending.counter-timeout", OPTION_DURATION, AT(sending.counter_timeout_ms), .min = 100,
 	  .max = 60000, .preset = "2s", .reloadable = true,
 	  .doc = "How long a submission waits for the counters of the sending limits. After this "

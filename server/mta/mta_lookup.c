@@ -1,5 +1,5 @@
 /* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases,
- * recipients, senders, hosted and authors.
+ * recipients, senders, hosted, authors and forged.
  *
  * Postfix sends a socketmap only the whole address, so delimiters and catch-alls are resolved here.
  *
@@ -33,7 +33,9 @@ struct lookup_session {
 	struct resolver *resolver;
 	struct mta_recipient recipient;
 	struct sender_check *author_check;
-	const char *author_domain; /* in the dialog's arena */
+	const char *author_domain; /* in the dialog's arena, as are the next three */
+	const char *login, *author;
+	const char *ancestor; /* of author_domain, or that domain itself */
 
 	/* For the map aliases. The memory is the dialog's arena. */
 	struct span key;
@@ -124,42 +126,127 @@ static void on_accounts_resolved(void *data, const struct resolution *r)
 
 /* ---- authors ---- */
 
+/* The map has a result if the verdict is `wanted`. */
+static void answer_author_check(struct lookup_session *s, enum sender_verdict verdict,
+				enum sender_verdict wanted)
+{
+	s->author_check = NULL;
+	if (verdict == SENDER_UNAVAILABLE)
+		answer_lookup(s, MTA_UNAVAILABLE, span_str("the sender cannot be verified now"));
+	else if (verdict == wanted)
+		answer_lookup(s, MTA_ACCEPTED, span_str(s->author_domain));
+	else
+		answer_lookup(s, MTA_REFUSED, span_str(""));
+}
+
 static void on_author_checked(void *data, enum sender_verdict verdict)
 {
-	struct lookup_session *s = lookup_session_of(data);
+	answer_author_check(lookup_session_of(data), verdict, SENDER_ALLOWED);
+}
 
-	s->author_check = NULL;
-	if (verdict == SENDER_ALLOWED)
-		answer_lookup(s, MTA_ACCEPTED, span_str(s->author_domain));
-	else if (verdict == SENDER_DENIED)
-		answer_lookup(s, MTA_REFUSED, span_str(""));
-	else
-		answer_lookup(s, MTA_UNAVAILABLE, span_str("the sender cannot be verified now"));
+/* Splits the key at its first slash, and returns the rest. Sets s->login to the normalized name,
+ * which may be empty, or to NULL if it is invalid. */
+static struct span take_login(struct lookup_session *s)
+{
+	const char *slash = s->key.bytes == 0 ? NULL : memchr(s->key.at, '/', s->key.bytes);
+	struct buf name = { 0 };
+
+	s->login = NULL;
+	if (slash == NULL)
+		return span_str("");
+	struct span login = span_of(s->key.at, (size_t)(slash - s->key.at));
+
+	if (login.bytes == 0)
+		s->login = "";
+	else if (account_name_normalise(login, &name) == 0)
+		s->login = arena_strdup(dialog_arena(&s->dialog), buf_span(&name));
+	buf_free(&name);
+	return span_of(slash + 1, s->key.bytes - login.bytes - 1);
 }
 
 /* The key is a login, a slash, and the value of a From field. The result is the domain that may
  * sign. The login is empty for a message whose author this server has already checked. */
 static void start_author_lookup(struct lookup_session *s)
 {
-	struct arena *arena = dialog_arena(&s->dialog);
-	const char *slash = s->key.bytes == 0 ? NULL : memchr(s->key.at, '/', s->key.bytes);
-	struct span login = span_of(s->key.at, slash == NULL ? 0 : (size_t)(slash - s->key.at));
-	char *author =
-		slash == NULL ? NULL
-			      : sender_of_field(span_of(slash + 1, s->key.bytes - login.bytes - 1));
-	struct buf name = { 0 };
+	char *author = sender_of_field(take_login(s));
 
-	s->author_domain = author == NULL ? NULL : domain_of_address(arena, author);
-	if (s->author_domain != NULL && login.bytes == 0)
-		on_author_checked(s, SENDER_ALLOWED);
-	else if (s->author_domain == NULL || account_name_normalise(login, &name) != 0)
+	s->author_domain =
+		author == NULL ? NULL : domain_of_address(dialog_arena(&s->dialog), author);
+	if (s->author_domain == NULL || s->login == NULL)
 		on_author_checked(s, SENDER_DENIED);
+	else if (s->login[0] == '\0')
+		on_author_checked(s, SENDER_ALLOWED);
 	else
-		s->author_check = sender_check_start(s->dialog.client.front,
-						     arena_strdup(arena, buf_span(&name)), author,
+		s->author_check = sender_check_start(s->dialog.client.front, s->login, author,
 						     on_author_checked, s);
-	buf_free(&name);
 	g_free(author);
+}
+
+/* ---- forged ---- */
+
+static void on_foreign_author_checked(void *data, enum sender_verdict verdict)
+{
+	answer_author_check(lookup_session_of(data), verdict, SENDER_DENIED);
+}
+
+static bool is_own_domain(const struct lookup_session *s, const char *domain)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+
+	return strchr(s->login, '@') == NULL ? sender_domain_is_local(c, domain)
+					     : idna_same(domain, sender_domain_of(c, s->login));
+}
+
+static void examine_ancestor(struct lookup_session *s);
+
+static void on_ancestor_resolved(void *data, const struct resolution *r)
+{
+	struct lookup_session *s = lookup_session_of(data);
+	const char *dot = strchr(s->ancestor, '.');
+
+	s->resolver = NULL;
+	if (r->status == RESOLVED) {
+		s->author_check = sender_check_start(s->dialog.client.front, s->login, s->author,
+						     on_foreign_author_checked, s);
+	} else if (r->status == RESOLVER_UNKNOWN) {
+		s->ancestor = dot == NULL ? NULL : dot + 1;
+		examine_ancestor(s);
+	} else {
+		answer_without_result(s, r);
+	}
+}
+
+static void examine_ancestor(struct lookup_session *s)
+{
+	if (s->ancestor == NULL || is_own_domain(s, s->ancestor)) {
+		answer_lookup(s, MTA_REFUSED, span_str(""));
+		return;
+	}
+	const struct resolver_query q = { .purpose = RESOLVE_DOMAIN,
+					  .domain = span_str(s->ancestor) };
+
+	s->resolver = resolver_start(s->dialog.client.front, &q, on_ancestor_resolved, s);
+}
+
+/* The key is a login, a slash and an address. The result is the domain of the address, if that is
+ * in or below another hosted domain, and the account may not use the address. */
+static void start_forgery_lookup(struct lookup_session *s)
+{
+	struct arena *arena = dialog_arena(&s->dialog);
+
+	s->author = arena_strdup(arena, take_login(s));
+	if (s->login == NULL || s->login[0] == '\0') {
+		answer_lookup(s, MTA_INVALID, span_str("the key has no valid login"));
+		return;
+	}
+	const char *rest = strrchr(s->author, '@');
+
+	/* An invalid label, such as one with an underscore, does not hide the domain above it. */
+	for (s->author_domain = NULL; rest != NULL && s->author_domain == NULL;
+	     rest = strchr(rest + 1, '.'))
+		s->author_domain = domain_normalise(arena, rest + 1);
+	s->ancestor = s->author_domain;
+	examine_ancestor(s);
 }
 
 /* ---- aliases ---- */
@@ -310,11 +397,13 @@ static void start_lookup(struct lookup_session *s, struct span map)
 		s->resolver = resolver_start(front, &of_domain, on_domain_resolved, s);
 	else if (span_is(map, "authors"))
 		start_author_lookup(s);
+	else if (span_is(map, "forged"))
+		start_forgery_lookup(s);
 	else if (!span_is(map, "mailboxes") && !span_is(map, "aliases") &&
 		 !span_is(map, "recipients") && !span_is(map, "senders"))
 		answer_lookup(s, MTA_INVALID,
 			      span_str("unknown map; use domains, mailboxes, aliases, recipients, "
-				       "senders, hosted or authors"));
+				       "senders, hosted, authors or forged"));
 	else if (!is_address)
 		answer_lookup(s, MTA_REFUSED, span_str(""));
 	else if (span_is(map, "senders"))

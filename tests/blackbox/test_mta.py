@@ -156,8 +156,11 @@ def test_a_temporary_failure_closes_the_connection():
     ("aliases", "ann@shop.example", MISSING), ("aliases", "far@outside.example", MISSING),
     ("senders", "joe@example.org", "OK joe"), ("senders", "x@all.example", MISSING),
     ("senders", "team@shop.example", "OK ann@shop.example,full@shop.example"),
-    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, senders, hosted "
-     "or authors")])
+    ("forged", "joe/ann@shop.example", "OK shop.example"), ("forged", "joe/x@example.org", MISSING),
+    ("forged", "ann@shop.example/x@example.org", "OK example.org"), ("forged", "joe/x", MISSING),
+    ("forged", "", "PERM the key has no valid login"),
+    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, senders, hosted, "
+     "authors or forged")])
 def test_lookups(lookup, table, key, answer):
     assert lookup.get(table, key) == answer
 
@@ -336,3 +339,9 @@ def test_the_commands_explain_what_is_wrong(tmp_path, text, arguments, complaint
     (tmp_path / "tidemarkd.yaml").write_text("data: /d\n%s\n" % text)
     done = tidemark(*arguments, "--config", str(tmp_path / "tidemarkd.yaml"))
     assert (done.returncode, done.stdout) == (1, "") and complaint in done.stderr, done.stderr
+
+
+def test_an_srs_domain_that_aligns_gets_a_warning(generated):
+    for domain, aligned in ("srs.example.org", True), ("example.org", True), ("srs.example", False):
+        done = tidemark("mta", "postsrsd", domain, "--config", generated.path)
+        assert done.returncode == 0 and ("aligns with example.org" in done.stderr) == aligned

@@ -1,6 +1,7 @@
 """Outgoing mail through the whole stack that `tidemark mta` prints: three nodes, Postfix, rspamd
 and postsrsd. python3-dkim and pyspf check it against the records of `tidemark domain dns`."""
 import contextlib
+import email
 import os
 import smtplib
 import tempfile
@@ -18,9 +19,13 @@ from lib.mtas import STRANGER, contents
 from lib.ports import free_ports
 from lib.waiting import wait_until
 
-ANN, BOB, SRS = "ann@a.example", "bob@b.example", "srs.hoster.example"
+ANN, BOB, SRS = "ann@a.example", "bob@b.example", "hoster-srs.example"
+CEO, OUTSIDER = "ceo@bank.example", "192.0.2.1"
 FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
+SENDING = """sending: {relay: "smtp://127.0.0.1:%d", check-from: true, enforce-dmarc: true,
+          forwarders: [192.0.2.128/25, "2001:db8::/64", lists.example]}
+"""
 
 
 def message(author, to=FAR, body="Hello."):
@@ -39,14 +44,17 @@ class Site:
         self.admin = self.cluster.admin(1)
         for node in 1, 2, 3:
             self.enable(node)
-        self.mta = cleanup.enter_context(self.stack(1))
+        printed_from = os.path.join(self.folder, "tidemarkd.yaml")  # The relay's port is unknown.
+        with open(printed_from, "w") as f:
+            f.write(contents(self.config(1)) + SENDING % 25)
+        self.mta = cleanup.enter_context(Stack(printed_from, self.keys(1), SRS, self.names))
         self.sieve, = free_ports(1)
-        self.reconfigure(1, 'sending: {relay: "smtp://127.0.0.1:%d"}\nsieve: {enabled: true}\n'
-                         'managesieve: {listen: "127.0.0.1:%d"}\n' % (self.mta.smtp, self.sieve))
+        self.reconfigure(1, SENDING % self.mta.smtp + 'sieve: {enabled: true}\n'
+                         'managesieve: {listen: "127.0.0.1:%d"}\n' % self.sieve)
         self.cluster.wait_healthy()
-        for domain in "a.example", "b.example", SRS:
+        for domain in "a.example", "b.example", "bank.example", SRS:
             self.add_domain(domain)
-        for name in ANN, BOB:
+        for name in ANN, BOB, CEO:
             self.admin.add(name, "pw")
         add_alias(self.admin, "info@a.example", ANN)
         add_alias(self.admin, "out@a.example", FAR)
@@ -87,11 +95,19 @@ class Site:
         return [r["value"] for r in self.admin.checked("GET", "/domains/a.example/dns")["records"]
                 if r["type"] == "MX"]
 
-    def submit(self, author, sender=ANN, mta=None):
+    def submit_text(self, text, user=ANN, sender=ANN, mta=None):
         with (mta or self.mta).connect_for_submission() as c:
-            c.login(ANN, "pw")
-            c.sendmail(sender, [FAR], message(author))
+            c.login(user, "pw")
+            c.sendmail(sender, [FAR], text)
         return (mta or self.mta).sent()
+
+    def submit(self, author, sender=ANN, mta=None):
+        return self.submit_text(message(author), ANN, sender, mta)
+
+    def forward(self, text, sender=AUTHOR, address=OUTSIDER):
+        with self.mta.connect_from(address) as c:
+            c.sendmail(sender, ["out@a.example"], text)
+        return self.mta.sent()
 
     def receive(self, to, author=AUTHOR, sender=AUTHOR, mta=None):
         with (mta or self.mta).connect() as c:
@@ -164,7 +180,8 @@ def test_jmap_and_vacation_replies_are_signed(site):
     eva = Sender(node, "eva@b.example")
     assert eva.send(message(ANN))["type"] == "forbiddenFrom"
     assert "id" in eva.send(message("$me"))
-    assert site.signed_by(site.mta.sent()) == "b.example"
+    mail = site.mta.sent()
+    assert (site.signed_by(mail), mail.sender) == ("b.example", eva.name)
     eva.update("VacationResponse", "singleton", isEnabled=True, textBody="Away.")
     site.receive(eva.name)
     reply = site.mta.sent()
@@ -172,11 +189,95 @@ def test_jmap_and_vacation_replies_are_signed(site):
 
 
 def test_a_user_gets_no_signature_for_another_author(site):
-    for author in (BOB, "boss@a.example", "ann@sub.a.example", "%s, %s" % (ANN, BOB),
-                   "%s\r\nFrom: %s" % (ANN, BOB), "%s\r\nfrom : %s" % (BOB, ANN),
-                   "%s <%s>" % (BOB, ANN), '"%s" <%s>' % (ANN, BOB)):
+    boss = "boss@a.example"
+    for author in (AUTHOR, boss, "ann@sub.a.example", "%s, %s" % (ANN, boss),
+                   "%s\r\nFrom: %s" % (ANN, boss), "%s\r\nfrom : %s" % (boss, ANN),
+                   "%s <%s>" % (boss, ANN), '"%s" <%s>' % (ANN, boss)):
         assert site.signed_by(site.submit(author)) is None, author
-    assert site.signed_by(site.submit(BOB, sender="")) is None
+    assert site.signed_by(site.submit(boss, sender="")) is None
+
+
+def test_a_user_cannot_write_as_another_customer(site):
+    for author in (CEO, "CEO@Bank.Example.", "x@mail.bank.example", "x@a_b.bank.example",
+                   "%s, %s" % (ANN, CEO), "%s\r\nfrom : %s" % (ANN, CEO), "%s <%s>" % (CEO, ANN),
+                   '"c e o"@bank.example', "ceo (x) @ (y) bank . example", "Bank: %s;" % CEO,
+                   "%s (%s" % (ANN, CEO), "%s\r\nResent-From: %s" % (ANN, CEO),
+                   "%s\r\nResent-From: %s" % (CEO, ANN), "x" * 3000 + " <%s>" % CEO):
+        with pytest.raises(smtplib.SMTPDataError, match="554"):
+            print(author, site.submit(author).data)
+    assert site.signed_by(site.submit('"%s" (%s) <%s>' % (CEO, CEO, ANN))) == "a.example"
+    site.admin.checked("PUT", "/accounts/%s/addresses" % ANN, {"addresses": ["pr@bank.example"]})
+    assert site.signed_by(site.submit("pr@bank.example")) == "bank.example"
+
+
+def test_a_user_can_resend_mail_but_not_edit_that_of_a_customer(site):
+    resent = b"Resent-From: %s\r\n" % ANN.encode()
+    assert site.submit_text(resent + message(AUTHOR)).sender == ANN
+    original = site.submit_text(message(CEO), CEO, CEO).data
+    assert site.signed_by(site.submit_text(resent + original)) == "bank.example"
+    by_ann = site.submit(ANN).data.partition(b"\r\nFrom:")[0].rpartition(b"DKIM-Signature")[2]
+    for forged in (original.replace(b"Hello", b"Pay"),
+                   b"DKIM-Signature" + by_ann + b"\r\n" + message(CEO)):
+        with pytest.raises(smtplib.SMTPDataError, match="554"):
+            site.submit_text(resent + forged)
+
+
+def test_an_unproven_hosted_sender_never_leaves_unchanged(site):
+    redirect = site.with_script("relay", 'redirect "%s";' % FAR)
+    for forwarder, sender in (
+            ("out@a.example", CEO), (redirect, CEO), (redirect, '"c e o"@bank.example'),
+            *(("out@a.example", sender) for sender in (
+                '"c e o"@Bank.example.', "x" * 300 + "@bank.example", "SRS1=x@bank.example",
+                "SRS0=@bank.example", "x@" + SRS, '"a b"@mx.hoster.example'))):
+        with site.mta.connect() as c:
+            c.ehlo("author-checked.mx.example")
+            c.docmd("MAIL FROM:<%s>" % sender)
+            c.rcpt(forwarder)
+            assert c.data(message(CEO))[0] == 250
+        left = site.mta.sent().sender
+        assert left.startswith("SRS") and left.endswith("@" + SRS), sender
+    with pytest.raises(smtplib.SMTPRecipientsRefused):
+        site.receive("out@a.example", CEO, CEO + ".checked.tidemark.invalid")
+
+
+def test_dmarc_rejects_except_for_forwarders_and_dns_failures(site):
+    for name in "strict", "no-policy", "no-spf", "no-include":
+        site.names.publish('_dmarc.%s.example. IN TXT "v=DMARC1; p=reject"\n'
+                           '%s.example. IN TXT "v=spf1 include:_spf.%s.example -all"\n'
+                           '_spf.%s.example. IN TXT "v=spf1 ip4:192.0.2.2 -all"' % ((name,) * 4))
+    site.names.publish('lists.example. IN TXT "v=spf1 ip4:192.0.2.3 -all"')
+    site.names.failing |= {"_dmarc.no-policy.example", "no-spf.example", "_spf.no-include.example"}
+    boss = "boss@strict.example"
+    disguised = site.forward(message(boss), boss, "192.0.2.2").sender
+    for author, sender in ((boss, boss), (boss, "x@lists.example"), (disguised, AUTHOR),
+                           ("%s\r\nFrom: %s" % (boss, AUTHOR), AUTHOR)):
+        with pytest.raises(smtplib.SMTPDataError, match="554"):
+            site.forward(message(author), sender)
+    for sender, address in (boss, "192.0.2.200"), ("x@lists.example", "192.0.2.3"):
+        assert b"dmarc=fail" in site.forward(message(boss), sender, address).data
+    for author in "x@no-policy.example", "x@no-spf.example", "x@no-include.example":
+        assert b"dmarc=temperror" in site.forward(message(author), author).data
+
+
+def test_only_our_own_authentication_results_have_our_name(site):
+    def results(*forged):
+        header = "".join("Authentication-Results: %s; dkim=pass\r\n" % name for name in forged)
+        mail = email.message_from_bytes(site.forward(header.encode() + message(AUTHOR)).data)
+        return mail.get_all("Authentication-Results")
+    ours, theirs = results("other.example")
+    assert ours.startswith("mx.hoster.example;") and "spf=fail" in ours and "other" in theirs
+    for name in "mx.hoster.example", "MX2.Hoster.example 1", '(;) "mx.hos\\ter.example"':
+        assert results("other.example", name, name) == [ours]
+
+
+def test_a_bare_newline_does_not_end_a_message(site):
+    with site.mta.connect() as c:
+        c.mail(AUTHOR)
+        c.rcpt("out@a.example")
+        c.docmd("DATA")
+        c.send(message(AUTHOR) + b"\n.\nNOOP smuggled\r\n.\r\n")
+        assert c.getreply()[0] == 250
+    assert b"smuggled" in site.mta.sent().data
 
 
 def test_scripts_get_no_signature_for_another_author(site):
@@ -274,6 +375,7 @@ def test_another_node_signs_and_takes_bounces(site):
         site.receive(site.mta.sent().sender, "daemon@outside.example", "", other)
         assert other.sent().recipients == [AUTHOR]
         assert site.signed_by(site.submit(ANN, mta=other)) == "a.example"
+        assert site.signed_by(site.submit(BOB, mta=other)) is None  # It has no sending.check-from.
 
 
 @pytest.mark.ci

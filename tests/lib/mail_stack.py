@@ -16,7 +16,7 @@ import dnslib.server
 import spf
 
 from lib.mtac import TIMEOUT
-from lib.mtas import UID, Postfix, contents, printed, replaced, unpacked
+from lib.mtas import STRANGER, UID, Postfix, contents, printed, replaced, unpacked
 from lib.ports import free_ports
 from lib.waiting import wait_until
 
@@ -34,6 +34,7 @@ dns { nameserver = ["127.0.0.1:%d"]; }
 class NameServer:
     def __init__(self, host="127.0.0.1", port=0):
         self.records = []
+        self.failing = set()  # names that get SERVFAIL
         self.server = dnslib.server.DNSServer(self, host, port,
                                               logger=dnslib.server.DNSLogger("error"))
         self.port = self.server.server.server_address[1]
@@ -52,6 +53,9 @@ class NameServer:
 
     def resolve(self, request, _):
         reply = request.reply()
+        if str(request.q.qname).rstrip(".") in self.failing:
+            reply.header.rcode = dnslib.RCODE.SERVFAIL
+            return reply
         reply.add_answer(*(r for r in self.records
                            if (r.rname, r.rtype) == (request.q.qname, request.q.qtype)))
         return reply
@@ -67,10 +71,10 @@ class NameServer:
         assert verifier.verify(dnsfunc=self.text)
         return verifier.domain.decode(), verifier.selector.decode()
 
-    def spf(self, sender):
+    def spf(self, sender, helo="mx.hoster.example"):
         assert spf.DNSLookup is spf.DNSLookup_dnspython
         dns.resolver.default_resolver = self.resolver
-        return spf.check2("127.0.0.1", sender, "mx.hoster.example", querytime=TIMEOUT)[0]
+        return spf.check2("127.0.0.1", sender, helo, querytime=TIMEOUT)[0]
 
 
 def make_key_directory(path):
@@ -87,7 +91,7 @@ class Stack(Postfix):
         self.keys, self.srs_domain, self.names = keys, srs_domain, names
         self.milter, self.scanner, self.forward, self.reverse = free_ports(4)
         self.daemons = []
-        super().__init__(config)
+        super().__init__(config, "smtpd_authorized_xclient_hosts = %s\n" % STRANGER)
 
     def settings(self, config):
         self.start_rspamd(config)
@@ -166,6 +170,13 @@ class Stack(Postfix):
                 socket.create_connection(("127.0.0.1", port), TIMEOUT).close()
             return super().is_listening()
         return False
+
+    def connect_from(self, address):
+        """rspamd checks neither SPF nor DMARC for loopback, so the client claims an address."""
+        c = self.connect()
+        assert c.docmd("XCLIENT", "ADDR=" + address)[0] == 220
+        c.ehlo()
+        return c
 
     def sent(self):
         """Returns the one message that has left since the last call."""

@@ -49,6 +49,8 @@ services:
     env_file: [../options.env]
     environment:
       TIDEMARKD_HOSTNAME: ${MAIL_HOSTNAME:-mail.localhost}
+      CHECK_FROM: ${CHECK_FROM:-false}
+      ENFORCE_DMARC: ${ENFORCE_DMARC:-false}
       SRS_DOMAIN: ${SRS_DOMAIN:-none}
       POSTFIX_SETTINGS: ${POSTFIX_SETTINGS:-relayhost=}
     restart: unless-stopped

@@ -25,7 +25,7 @@ auth: {min-password-length: 8, reject-weak-passwords: true}
 limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}
 # Forwarding and vacation replies need Sieve and the relay, which is your MTA.
 sieve: {enabled: true}
-sending: {relay: "smtp://127.0.0.1:25", limit-smtp: true,
+sending: {relay: "smtp://127.0.0.1:25", limit-smtp: true, check-from: true, enforce-dmarc: true,
           domain-mails-per-hour: 2000, domain-mails-per-day: 12000}
 quota-warnings: {percent: [80, 95]}
 users: {follow-userdb: true} # applies only with dovecot-userdb-socket

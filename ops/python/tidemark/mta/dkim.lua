@@ -1,36 +1,6 @@
 -- Selects a DKIM key only if the sender may use the address in the From field. Tidemark parses that
--- field and decides. `tidemark mta rspamd --lua` defines `tidemark` before this text.
-local logger = require 'rspamd_logger'
-local tcp = require 'rspamd_tcp'
-
-local FROM_MAX_BYTES, TIMEOUT_SECONDS, ENOENT = 2000, 5, 2
-
-local function defer(task, why)
-  logger.errx(task, 'cannot sign for Tidemark: %s', why)
-  task:set_pre_result('soft reject', 'The message cannot be signed now', 'dkim_signing')
-end
-
--- Returns the SASL user, '' if Tidemark has already checked the author, or nil.
-local function submitter_of(task)
-  local user, ip = task:get_user(), task:get_from_ip()
-  if user and user ~= '' then
-    return user
-  end
-  local is_node = ip and ip:is_valid() and tidemark.nodes[ip:to_string()]
-  return is_node and (task:get_helo() or ''):find('^author%-checked%.') and '' or nil
-end
-
--- Returns the unfolded value of the only From field, or nil.
-local function only_from_field(task)
-  local header = '\n' .. tostring(task:get_raw_headers()):gsub('\r?\n[ \t]', ' ')
-  local values = {}
-  for value in header:gmatch('[\r\n][Ff][Rr][Oo][Mm]%s*:([^\r\n]*)') do
-    table.insert(values, (value:gsub('\t', ' ')))
-  end
-  if #values == 1 and #values[1] <= FROM_MAX_BYTES and not values[1]:find('%c') then
-    return values[1]
-  end
-end
+-- field and decides.
+local FROM_MAX_BYTES, ENOENT = 2000, 2
 
 local function load_key(task, domain)
   local file, why, errno = io.open(tidemark.keys .. '/' .. domain .. '.dkim')
@@ -46,27 +16,23 @@ local function load_key(task, domain)
 end
 
 local function check_author(task)
-  local user = submitter_of(task)
-  local from = user and only_from_field(task)
-  if not from then
-    return
-  end
-  local function on_answer(failure, data)
-    local answer = tostring(failure or data)
-    local domain = answer:match('^%d+:OK ([%w._-]+)')
-    if domain then
-      load_key(task, domain)
-    elseif not answer:find('^%d+:NOTFOUND') then
-      defer(task, answer)
-    end
-  end
-  local request = 'authors ' .. user .. '/' .. from
-  if not tcp.request({ task = task, host = tidemark.host, port = tidemark.port,
-                       data = #request .. ':' .. request .. ',', stop_pattern = ',',
-                       timeout = TIMEOUT_SECONDS, callback = on_answer }) then
-    defer(task, 'cannot connect to mta.lookup')
+  local user, values = submitter_of(task), fields_of(task, 'from')
+  if user and #values == 1 and #values[1] <= FROM_MAX_BYTES and not values[1]:find('%c') then
+    look_up(task, 'authors', user .. '/' .. values[1], function(domain) load_key(task, domain) end)
   end
 end
 
-rspamd_config:register_symbol({ name = 'TIDEMARK_AUTHOR', type = 'prefilter',
-                                flags = 'ignore_passthrough', callback = check_author })
+register('TIDEMARK_AUTHOR', 'prefilter', check_author)
+
+-- Exempts the senders that Tidemark has checked from SRS. Postfix removes the suffix again, and
+-- announces that in milter_macro_v.
+local function mark_sender(task)
+  local sender = (task:get_from({ 'smtp', 'orig' }) or {})[1]
+  local has_srs = tostring(task:get_request_header('User-Agent')):find(' tidemark%-srs$')
+  if has_srs and submitter_of(task) == '' and sender and
+      sender.addr:find('^[^%s"\\<>@]+@[^@]+$') then
+    task:set_milter_reply({ change_from = '<' .. sender.addr .. '.checked.tidemark.invalid>' })
+  end
+end
+
+register('TIDEMARK_SENDER', 'prefilter', mark_sender)

@@ -24,6 +24,9 @@ mailbox_size_limit = 0
 local_header_rewrite_clients = permit_sasl_authenticated
 lmtp_line_length_limit = 0
 
+# A bare newline must not end a message, or its text could smuggle in another one.
+smtpd_forbid_bare_newline = yes
+
 # Refuse a message during the SMTP session, because a later bounce may go to a forged sender.
 smtpd_relay_restrictions = permit_mynetworks, reject_unauth_destination
 smtpd_recipient_restrictions = check_policy_service %(policy)s
@@ -48,11 +51,18 @@ SERVICE = """\
   -o syslog_name=postfix/%(name)s
   -o %(tls)s
   -o smtpd_sasl_auth_enable=yes
+  -o cleanup_service_name=submission-cleanup
   -o smtpd_discard_ehlo_keywords=
   -o smtpd_relay_restrictions=permit_sasl_authenticated,reject
   -o { smtpd_sender_restrictions = %(check_submitter)s }
   -o { smtpd_end_of_data_restrictions = %(check_submitter)s,
        check_policy_service %(policy)s }
+"""
+
+CLEANUP = """\
+# These services check the sender, so SRS does not rewrite it.
+submission-cleanup unix n - y - 0 cleanup
+  -o sender_canonical_maps=
 """
 
 
@@ -80,4 +90,4 @@ def master_cf(services: Services) -> str:
     return "# Mail submission for Tidemark's users, on the ports 587 and 465.\n" + "".join(
         SERVICE % {"name": name, "tls": tls, "policy": policy, "check_submitter": submitter}
         for name, tls in (("submission", "smtpd_tls_security_level=encrypt"),
-                          ("submissions", "smtpd_tls_wrappermode=yes")))
+                          ("submissions", "smtpd_tls_wrappermode=yes"))) + CLEANUP

@@ -18,17 +18,27 @@ smtpd_milters = inet:127.0.0.1:11332
 milter_default_action = tempfail
 """
 
-SRS = """
-# postsrsd rewrites every sender that is not hosted here, so that forwarded mail passes SPF.
-# Bounces and local deliveries get the original address back.
-sender_canonical_maps = socketmap:%(lookup)s:hosted, %(forward)s
+# Postfix repeats the lookup in sender_canonical_maps until the address stays the same, and then
+# turns to canonical_maps. mta.policy refuses SMTP clients that use the suffix themselves.
+SRS = r"""
+# postsrsd rewrites senders, so that forwarded mail passes SPF, but never for a forged sender.
+# The tables keep a sender that rspamd has marked as checked, rewrite the others, keep the result,
+# and replace what postsrsd has skipped in our own domains.
+sender_canonical_maps = %(marked)s, %(forward)s, %(rewritten)s, %(hosted)s, %(own)s
 sender_canonical_classes = envelope_sender
+milter_macro_v = $mail_name $mail_version tidemark-srs
+canonical_maps = regexp:{{/^(.+)\.checked\.tidemark\.invalid$$/ $$1}}
+canonical_classes = envelope_sender
+# Bounces and local deliveries get the original address back.
 recipient_canonical_maps = %(reverse)s
 recipient_canonical_classes = envelope_recipient
 lmtp_generic_maps = %(reverse)s
 """
+MARKED = r"regexp:{{/^(.+\.checked\.tidemark\.invalid)$$/ $$1}}"
+UNPROVEN = "unproven@sender.invalid"
 # postsrsd garbles quoted and overlong addresses, so it gets only those that match a pattern.
-POSTSRSD_MAP = r'pipemap:{regexp:{{/^(%s[^]["\[:space:](),:;<>]{1,%d})$$/ $$1}}, tcp:127.0.0.1:%d}'
+PLAIN = r'regexp:{{/^(%s[^]["\[:space:](),:;<>]{1,%d})$$/ $$1}}'
+FORWARD, REVERSE = "tcp:127.0.0.1:10001", "tcp:127.0.0.1:10002"
 
 SNI = """
 # Tidemark keeps this table of the domains' certificates current. It needs the package postfix-cdb.
@@ -46,9 +56,13 @@ local tidemark = {
   keys = %(keys)s, -- mta.keys
   host = %(host)s, port = %(port)d, -- mta.lookup
   nodes = { %(nodes)s }, -- the IP addresses from which Tidemark connects to Postfix
+  checks_from = %(check-from)s, -- sending.check-from
+  enforces_dmarc = %(enforce-dmarc)s, -- sending.enforce-dmarc
+  forwarders = { %(forwarders)s }, -- sending.forwarders
 }
 
-%(rule)s"""
+%(rules)s"""
+RULE_FILES = ("common.lua", "dkim.lua", "forgery.lua", "results.lua")
 
 POSTSRSD = """\
 # /etc/default/postsrsd for Tidemark. Install the secret, which is the same on all nodes, with:
@@ -73,9 +87,18 @@ def key_directory(settings: Settings) -> str:
     return settings.values["mta.keys"]
 
 
+def pipe(*tables: str) -> str:
+    return "pipemap:{%s}" % ", ".join(tables)
+
+
 def srs_settings(services: Services) -> str:
-    return SRS % {"lookup": address_of(services.lookup), "forward": POSTSRSD_MAP % ("", 254, 10001),
-                  "reverse": POSTSRSD_MAP % ("SRS[01]", 520, 10002)}
+    """postsrsd returns some addresses unchanged, so a result counts only if it can be reversed."""
+    reverse = PLAIN % ("SRS[01]", 520), REVERSE
+    return SRS % {"marked": MARKED, "forward": pipe(PLAIN % ("", 254), FORWARD, REVERSE, FORWARD),
+                  "reverse": pipe(*reverse), "rewritten": pipe(*reverse, FORWARD),
+                  "hosted": pipe("socketmap:%s:hosted" % address_of(services.lookup),
+                                 "static:" + UNPROVEN),
+                  "own": "regexp:{{/@$myhostname$$/ %s}}" % UNPROVEN}
 
 
 def sni_settings(settings: Settings) -> str:
@@ -90,7 +113,11 @@ def rspamd_rule(settings: Settings, services: Services) -> str:
         "keys": json.dumps(key_directory(settings)), "port": lookup.port,
         "host": json.dumps(host or lookup.path, ensure_ascii=False),
         "nodes": ", ".join("[%s] = true" % json.dumps(node) for node in nodes),
-        "rule": pathlib.Path(__file__).with_name("dkim.lua").read_text(encoding="ascii")}
+        "check-from": settings.values["sending.check-from"],
+        "enforce-dmarc": settings.values["sending.enforce-dmarc"],
+        "forwarders": settings.values["sending.forwarders"][1:-1],
+        "rules": "\n".join(pathlib.Path(__file__).with_name(name).read_text(encoding="ascii")
+                           for name in RULE_FILES)}
 
 
 def rspamd_options(settings: Settings) -> str:

@@ -4,8 +4,9 @@ from __future__ import annotations
 import sys
 
 from tidemark.cli.parser import Given
-from tidemark.messages import Usage
+from tidemark.messages import Usage, say
 from tidemark.mta import exim, postfix, stack
+from tidemark.mta.alignment import aligned_domain
 from tidemark.mta.dns import dns_name
 from tidemark.mta.settings import Settings, services_of
 
@@ -16,6 +17,8 @@ def print_postfix(given: Given) -> None:
     if given.master:
         sys.stdout.write(postfix.master_cf(services))
         return
+    if given.srs and not given.rspamd:
+        say("warning: without --rspamd, SRS also rewrites the senders of JMAP users")
     sys.stdout.write(postfix.main_cf(settings, services) +
                      (stack.MILTER if given.rspamd else "") +
                      (stack.srs_settings(services) if given.srs else "") +
@@ -39,4 +42,9 @@ def print_rspamd(given: Given) -> None:
 
 def print_postsrsd(given: Given) -> None:
     domain = dns_name("postsrsd", given.domain)
-    sys.stdout.write(stack.postsrsd_defaults(Settings(given.config), domain))
+    settings = Settings(given.config)
+    sys.stdout.write(stack.postsrsd_defaults(settings, domain))
+    aligned = aligned_domain(settings, domain)
+    if aligned:
+        say("warning: %s aligns with %s, so a forwarded forgery of that domain passes DMARC; "
+            "register a domain only for SRS" % (domain, aligned))

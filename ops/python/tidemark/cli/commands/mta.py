@@ -16,8 +16,9 @@ COMMAND = Command(
                    Option("--options", "", "Print the settings for local.d/options.inc instead.",
                           dest="global_options"))),
      Verb("postsrsd", "print /etc/default/postsrsd", "mta.verbs:print_postsrsd",
-          """Forwarded mail gets a sender in DOMAIN. Add it with `ops/domain add`, and use the same
-          on all nodes.""", (Word("DOMAIN", "domain", "the domain for rewritten senders"),)),
+          """Forwarded mail gets a sender in DOMAIN, which must be registered for nothing else. Add
+          it with `ops/domain add`, and use the same on all nodes.""",
+          (Word("DOMAIN", "domain", "the domain for rewritten senders"),)),
      Verb("exim", "print a complete configuration file for Exim", "mta.verbs:print_exim")),
     """The MTA then asks Tidemark for domains, accounts, aliases, quotas and passwords, so its
     configuration stays the same when these change. The command changes no file. The manual's
