@@ -127,6 +127,16 @@ struct sender_check *sender_check_start_key(struct front *f, const char *key, co
 	return c;
 }
 
+struct sender_check *sender_check_start_signed(struct front *f, const char *key,
+					       const char *address, sender_check_then *then,
+					       void *data)
+{
+	struct sender_check *c = sender_check_start_key(f, key, address, then, data);
+
+	c->minds_block = true;
+	return c;
+}
+
 void sender_check_drop(struct sender_check **c)
 {
 	struct sender_check *gone = g_steal_pointer(c);

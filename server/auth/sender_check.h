@@ -21,6 +21,10 @@ struct sender_check *sender_check_start(struct front *f, const char *name, const
  * nor Sieve scripts. */
 struct sender_check *sender_check_start_key(struct front *f, const char *key, const char *address,
 					    sender_check_then *then, void *data);
+/* Like sender_check_start_key(), but for a DKIM signature, which a blocked account does not get. */
+struct sender_check *sender_check_start_signed(struct front *f, const char *key,
+					       const char *address, sender_check_then *then,
+					       void *data);
 /* Cancels the callback. Accepts NULL, leaves NULL. Must not be called from `then` or after it. */
 void sender_check_drop(struct sender_check **c);
 

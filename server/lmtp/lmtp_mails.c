@@ -94,16 +94,17 @@ static void on_author_verified(void *data, enum sender_verdict verdict)
 }
 
 /* A DKIM signature needs the account's right to the final From address. lmtp_sender_check() also
- * accepts any address under which the mail has arrived, and skips the operator's scripts. */
+ * accepts any address under which the mail has arrived, and skips the operator's scripts.
+ * A stranger has written a redirected message, whatever a script has made of its From field. */
 static void verify_and_send(struct mails *s, const char *sender)
 {
 	const struct config *c = front_config(s->o.front);
-	char *author =
-		c != NULL && c->mta.keys != NULL ? lmtp_author_of(buf_span(&s->header)) : NULL;
+	bool may_sign = c != NULL && c->mta.keys != NULL && !s->o.answer->mails[s->at]->redirected;
+	char *author = may_sign ? lmtp_author_of(buf_span(&s->header)) : NULL;
 
 	s->sender = g_strdup(sender);
 	if (author != NULL)
-		(void)sender_check_start_key(s->o.front, s->o.account, author, on_author_verified,
+		(void)sender_check_start_signed(s->o.front, s->o.account, author, on_author_verified,
 					     s);
 	else
 		on_author_verified(s, SENDER_DENIED);

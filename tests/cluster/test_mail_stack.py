@@ -20,7 +20,7 @@ from lib.ports import free_ports
 from lib.waiting import wait_until
 
 ANN, BOB, SRS = "ann@a.example", "bob@b.example", "hoster-srs.example"
-CEO, OUTSIDER = "ceo@bank.example", "192.0.2.1"
+CEO, MASTER, OUTSIDER = "ceo@bank.example", "support@a.example", "192.0.2.1"
 FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
 SENDING = """sending: {relay: "smtp://127.0.0.1:%d", check-from: true, enforce-dmarc: true,
@@ -42,6 +42,8 @@ class Site:
         self.cluster = clusters.Cluster(partitions=4, jmap=True)
         cleanup.callback(self.cluster.end)
         self.admin = self.cluster.admin(1)
+        self.jmap = types.SimpleNamespace(host="127.0.0.1",
+                                          ports={"jmap": self.cluster.port(1, "jmap")})
         for node in 1, 2, 3:
             self.enable(node)
         printed_from = os.path.join(self.folder, "tidemarkd.yaml")  # The relay's port is unknown.
@@ -50,7 +52,8 @@ class Site:
         self.mta = cleanup.enter_context(Stack(printed_from, self.keys(1), SRS, self.names))
         self.sieve, = free_ports(1)
         self.reconfigure(1, SENDING % self.mta.smtp + 'sieve: {enabled: true}\n'
-                         'managesieve: {listen: "127.0.0.1:%d"}\n' % self.sieve)
+                         'managesieve: {listen: "127.0.0.1:%d"}\n'
+                         'auth: {master-users: [%s]}\n' % (self.sieve, MASTER))
         self.cluster.wait_healthy()
         for domain in "a.example", "b.example", "bank.example", SRS:
             self.add_domain(domain)
@@ -175,9 +178,8 @@ def test_delivery_and_forwarding_leave_a_message_unchanged(site):
 
 
 def test_jmap_and_vacation_replies_are_signed(site):
-    node = types.SimpleNamespace(host="127.0.0.1", ports={"jmap": site.cluster.port(1, "jmap")})
     site.admin.add("eva@b.example", "pw")
-    eva = Sender(node, "eva@b.example")
+    eva = Sender(site.jmap, "eva@b.example")
     assert eva.send(message(ANN))["type"] == "forbiddenFrom"
     assert "id" in eva.send(message("$me"))
     mail = site.mta.sent()
@@ -283,11 +285,29 @@ def test_a_bare_newline_does_not_end_a_message(site):
 def test_scripts_get_no_signature_for_another_author(site):
     site.receive(site.with_script("plain", 'redirect "%s";' % FAR), BOB, BOB)
     assert site.signed_by(site.mta.sent()) is None
-    for user, script in (("away", 'vacation :from "%s" "Away.";' % BOB), (
-            "edit", 'deleteheader "From"; addheader "From" "%s"; redirect "%s";' % (BOB, FAR))):
-        site.receive(site.with_script(user, script))
+    site.receive(site.with_script("away", 'vacation :from "%s" "Away.";' % BOB))
+    mail = site.mta.sent()
+    assert site.signed_by(mail) == "a.example" and BOB.encode() not in mail.data
+
+
+def test_a_redirect_is_never_signed(site):
+    for user, author in ("edit", BOB), ("owner", "owner@a.example"):
+        name = site.with_script(
+            user, 'deleteheader "From"; addheader "From" "%s"; redirect "%s";' % (author, FAR))
+        site.receive(name, sender=name)
         mail = site.mta.sent()
-        assert site.signed_by(mail) == "a.example" and BOB.encode() not in mail.data
+        assert site.signed_by(mail) is None and BOB.encode() not in mail.data
+        assert mail.sender.endswith("@" + SRS)
+
+
+def test_nothing_is_signed_for_a_blocked_account(site):
+    name = site.with_script("blocked", 'vacation "Away.";')
+    site.admin.add(MASTER, "pw")
+    site.admin.checked("PUT", "/accounts/%s/block" % name, {"reason": "Stolen"})
+    site.receive(name)
+    assert site.signed_by(site.mta.sent()) is None
+    assert "id" in Sender(site.jmap, name + "*" + MASTER).send(message("$me"))
+    assert site.signed_by(site.mta.sent()) is None
 
 
 def test_strangers_get_no_signature(site):

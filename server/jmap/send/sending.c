@@ -11,6 +11,7 @@
 #include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
 #include "server/front/ask.h"
+#include "server/front/name_read.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/utc_date.h"
@@ -392,7 +393,7 @@ static void on_recheck(struct loop_alarm *a)
 		change(s, note, submit);
 }
 
-static void pass_to_relay(struct sending *s)
+static void pass_to_relay(struct sending *s, bool may_sign)
 {
 	const json_t *envelope = envelope_of(s);
 	char *recipients[JMAP_SENT_MAX_RECIPIENTS];
@@ -404,11 +405,29 @@ static void pass_to_relay(struct sending *s)
 					 .header = buf_span(&s->mail.header),
 					 .body = s->mail.body,
 					 .is_submission = true,
-					 .is_author_checked = true };
+					 .is_author_checked = may_sign };
 
 	for (size_t i = 0; i < mail.count; i++)
 		recipients[i] = (char *)(uintptr_t)envelope_recipient(envelope, i);
 	relay_send(s->o.service->relay, front_loop(s->o.front), &mail, on_said, s);
+}
+
+static void on_signer_read(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	(void)a;
+	pass_to_relay(data, f->account != NULL && f->account->blocked[0] == '\0');
+}
+
+/* A master user can send from a blocked account, but gets no signature for it. */
+static void check_signer(struct sending *s)
+{
+	const struct config *c = front_config(s->o.front);
+
+	if (c == NULL || c->mta.keys == NULL)
+		pass_to_relay(s, false);
+	else
+		name_read_key(ask_new(front_loop(s->o.front)), s->account,
+			      &(struct name_query){ 0 }, on_signer_read, s);
 }
 
 static void on_domain_charged(void *data, enum send_verdict verdict)
@@ -417,7 +436,7 @@ static void on_domain_charged(void *data, enum send_verdict verdict)
 
 	s->is_domain_charged = verdict == SEND_ALLOWED;
 	if (verdict != SEND_DOMAIN_LIMITED) {
-		pass_to_relay(s);
+		check_signer(s);
 		return;
 	}
 	tell(s, LIMITED, "the limit of its domain");
