@@ -164,6 +164,20 @@ static const struct option rows[] = {
 	  .doc = "Forwarders and mailing lists that are exempt from sending.enforce-dmarc. A "
 		 "domain matches an envelope sender that passes SPF. After a change, print "
 		 "`tidemark mta rspamd --lua` again." },
+	{ "sending.spf-name", OPTION_STRING, AT(sending.spf_name), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-._", .example = "_spf.example.org", .reloadable = true,
+	  .doc = "The name of your own SPF record, which `tidemark domain dns` then includes in "
+		 "that of each domain. Without it, those list the MX records, of which SPF allows "
+		 "ten." },
+	{ "sending.spf-networks", OPTION_NETWORKS, AT(sending.spf_networks), .max = CONFIG_LIST_MAX,
+	  .preset = "[]", .reloadable = true,
+	  .doc = "The public addresses from which your MTAs send, for the record sending.spf-name. "
+		 "Without them, it lists the MTAs' names, of which SPF allows nine." },
+	{ "sending.dmarc-reports", OPTION_STRING, AT(sending.dmarc_reports), .max = 254,
+	  .characters = LETTERS_AND_DIGITS "-._+@", .flaw = option_address_flaw,
+	  .example = "dmarc@example.org", .reloadable = true,
+	  .doc = "The address for DMARC reports (rua) in `tidemark domain dns`. Defaults to the "
+		 "postmaster of each domain." },
 	{ "sending.counter-timeout", OPTION_DURATION, AT(sending.counter_timeout_ms), .min = 100,
 	  .max = 60000, .preset = "2s", .reloadable = true,
 	  .doc = "How long a submission waits for the counters of the sending limits. After this "

@@ -310,12 +310,28 @@ def test_dns_records(generated):
     assert [" ".join(line.split()).replace("xn--bcher-kva.example.", "@")
             for line in lines.splitlines()] == [
         "@ IN MX 10 mail.example.org.", '@ IN TXT "v=spf1 mx ~all"',
-        '_dmarc.@ IN TXT "v=DMARC1; p=none"', "_imaps._tcp.@ IN SRV 0 1 993 mail.example.org.",
+        '_dmarc.@ IN TXT "v=DMARC1; p=none; rua=mailto:postmaster@xn--bcher-kva.example"',
+        "_imaps._tcp.@ IN SRV 0 1 993 mail.example.org.",
         "_imap._tcp.@ IN SRV 1 1 143 mail.example.org.",
         "_jmap._tcp.@ IN SRV 0 1 443 mail.example.org.",
         "_submissions._tcp.@ IN SRV 0 1 465 mail.example.org.",
         "_submission._tcp.@ IN SRV 1 1 587 mail.example.org.",
-        "autoconfig.@ IN CNAME mail.example.org."]
+        "autoconfig.@ IN CNAME mail.example.org.", "; The operator publishes these once for all domains:",
+        'mail.example.org. IN TXT "v=spf1 a ~all"']
+
+
+def test_dns_records_with_the_operators_addresses_and_without_keys(tmp_path):
+    (tmp_path / "c").write_text(
+        "data: /d\nabout: {hostname: mx.example.org}\nsending: {spf-name: _spf.example.org, "
+        'spf-networks: [192.0.2.0/24, "2001:db8::1"], dmarc-reports: dmarc@example.org}\n')
+    done = tidemark("domain", "dns", "a.example", "--config", str(tmp_path / "c"))
+    assert [" ".join(line.split()) for line in done.stdout.splitlines() if "TXT" in line] == [
+        'a.example. IN TXT "v=spf1 include:_spf.example.org ~all"',
+        '_dmarc.a.example. IN TXT "v=DMARC1; p=none; rua=mailto:dmarc@example.org"',
+        'mx.example.org. IN TXT "v=spf1 include:_spf.example.org ~all"',
+        '_spf.example.org. IN TXT "v=spf1 ip4:192.0.2.0/24 ip6:2001:db8::1 ~all"',
+        '*._report._dmarc.example.org. IN TXT "v=DMARC1"']
+    assert "there is no DKIM record; set mta.keys" in done.stderr
 
 
 def test_dns_records_name_a_program_that_is_too_old(tmp_path, monkeypatch):

@@ -24,7 +24,8 @@ CEO, MASTER, OUTSIDER = "ceo@bank.example", "support@a.example", "192.0.2.1"
 FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
 SENDING = """sending: {relay: "smtp://127.0.0.1:%d", check-from: true, enforce-dmarc: true,
-          forwarders: [192.0.2.128/25, "2001:db8::/64", lists.example]}
+          forwarders: [192.0.2.128/25, "2001:db8::/64", lists.example],
+          spf-name: _spf.hoster.example}
 """
 
 
@@ -55,6 +56,7 @@ class Site:
                          'managesieve: {listen: "127.0.0.1:%d"}\n'
                          'auth: {master-users: [%s]}\n' % (self.sieve, MASTER))
         self.cluster.wait_healthy()
+        wait_until(lambda: len(self.mx_hosts()) == 3)  # The shared SPF record is published once.
         for domain in "a.example", "b.example", "bank.example", SRS:
             self.add_domain(domain)
         for name in ANN, BOB, CEO:
@@ -155,6 +157,12 @@ def test_submitted_mail_passes_dkim_and_spf(site):
         assert (site.signed_by(mail), mail.sender) == ("a.example", ANN), author
         assert b"\r\nDate: " in mail.data
     assert site.names.spf(ANN) == "pass"
+
+
+def test_spf_passes_for_bounces_and_with_many_mx_records(site):
+    assert site.names.spf("", helo="mx1.hoster.example") == "pass"
+    site.names.publish("\n".join("b.example. IN MX 20 x%d.example." % n for n in range(11)))
+    assert site.names.spf(BOB) == "pass"
 
 
 def test_a_signature_survives_forwarding(site):

@@ -8,9 +8,9 @@
 
 #include <jansson.h>
 
-/* Returns {"records":[{"name":..,"type":..,"value":..},..],"warning":..} for the caller, or NULL if
- * `domain` is not valid text. `domain` is in the ASCII spelling. `mx_hosts` ends with NULL,
- * and `dkim` may be NULL. */
+/* Returns {"records":[{"name":..,"type":..,"value":..},..],"operator_records":[..],"warning":..}
+ * for the caller, or NULL if `domain` is not valid text. `domain` is in the ASCII spelling.
+ * `mx_hosts` ends with NULL, and `dkim` may be NULL. */
 json_t *dns_records_json(const struct config *c, const char *domain, const char *const *mx_hosts,
 			 const Tm__DkimRow *dkim);
 /* Returns the record that publishes a DKIM key. */

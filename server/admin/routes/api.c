@@ -186,8 +186,9 @@ static const struct operation operations[] = {
 	  .body = "content*:object", .answer = "Domain", .faults = "404 409 503" },
 	{ "GET", "/domains/{domain}/dns", dns_get, .roles = FOR_STAFF,
 	  .summary = "List the DNS records to publish: MX, SPF, DKIM, DMARC and those for mail "
-		     "clients.",
-	  .answer = "records*:[DnsRecord] warning*:string?", .faults = "503" },
+		     "clients. `operator_records` belong in the operator's own zones.",
+	  .answer = "records*:[DnsRecord] operator_records*:[DnsRecord] warning*:string?",
+	  .faults = "503" },
 	{ "GET", "/domains/{domain}/sending", sending_route_get, .roles = FOR_STAFF,
 	  .summary = "Get a domain's recipient counts and sending limits.", .answer = "Sending",
 	  .faults = "404 409 503" },

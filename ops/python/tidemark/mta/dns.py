@@ -45,8 +45,11 @@ def run(given: Given) -> int:
     if found["warning"]:
         say("warning: %s in %s" % (found["warning"].replace("the operator must ", ""),
                                    given.config))
+    shared = found.get("operator_records", [])  # Earlier releases have none.
     if given.json:
-        print_json({"records": found["records"]})
-    else:
-        print("\n".join(zone_lines(found["records"])))
+        print_json({"records": found["records"], "operator_records": shared})
+        return 0
+    print("\n".join(zone_lines(found["records"])))
+    if shared:
+        print("; The operator publishes these once for all domains:", *zone_lines(shared), sep="\n")
     return 0

@@ -96,5 +96,6 @@ COMMAND = Command(
           for mail clients. If the server does not answer, or with --config but no --admin, it reads
           only the configuration, and omits DKIM and the other nodes.""",
           (Word("NAME", "name", "the name of the domain"),), (CONFIG, *API),
-          'With --json, the output is {"records":[{"name":..,"type":..,"value":..},..]}.')),
+          """With --json, the output is {"records":[{"name":..,"type":..,"value":..},..],
+          "operator_records":[..]}.""")),
     around="domain.verbs:call")
