@@ -16,6 +16,10 @@ enum dkim_step {
  * Thread: one that may block. */
 Tm__Outcome dkim_apply(struct domain_keys *k, const char *domain, enum dkim_step step,
 		       struct arena *a, const Tm__DkimRow **ret);
+/* Likewise, but makes `key` the active one, because its record is published already. The previous
+ * one is retired, unless it has the same selector. */
+Tm__Outcome dkim_import(struct domain_keys *k, const char *domain, Tm__DkimKey *key,
+			struct arena *a, const Tm__DkimRow **ret);
 /* Generates the first key of a new domain in the background. During a bulk import it leaves that to
  * the first DKIM_READ, before which the key's record cannot be published anyway. Thread: any, until
  * domain_keys_stop(). */

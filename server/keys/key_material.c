@@ -7,10 +7,12 @@
 
 #include <assert.h>
 #include <glib.h>
+#include <openssl/err.h>
 #include <openssl/x509v3.h>
 
 enum {
 	DKIM_BITS = 2048,    /* RFC 8301, section 3.2 */
+	DKIM_MIN_BITS = 1024, /* likewise */
 	RSA_MAX_BITS = 4096, /* Handshakes run on the event loops. */
 	CLOCK_SKEW_SECONDS = 300,
 };
@@ -32,6 +34,22 @@ static char *bundle_pem(const struct tls_bundle *b, struct arena *a)
 	return pem;
 }
 
+/* Oversized private parameters would make every handshake slow. */
+static bool is_supported_key(EVP_PKEY *key)
+{
+	if (!EVP_PKEY_is_a(key, "EC") &&
+	    (!EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_get_bits(key) > RSA_MAX_BITS))
+		return false;
+	/* An RSA key has two numbers of its full length, and five of half of it. */
+	return i2d_PrivateKey(key, NULL) <= 5 * RSA_MAX_BITS / 8;
+}
+
+/* Windows editors begin a file with a byte order mark. */
+static struct span without_bom(const char *text)
+{
+	return span_str(g_str_has_prefix(text, "\xef\xbb\xbf") ? text + 3 : text);
+}
+
 /* ---- DKIM ---- */
 
 bool dkim_fits_domain(const char *domain)
@@ -51,26 +69,80 @@ static char *new_selector(time_t now, struct arena *a)
 	return arena_strdup(a, span_str(selector));
 }
 
-Tm__DkimKey *dkim_key_generate(struct arena *a)
+static Tm__DkimKey *dkim_key_of(const struct tls_bundle *pair, struct arena *a)
 {
-	struct tls_bundle pair = { .key = EVP_RSA_gen(DKIM_BITS) };
 	Tm__DkimKey *key = arena_alloc(a, sizeof(*key));
 	unsigned char *der = NULL;
-	int bytes = i2d_PUBKEY(pair.key, &der);
+	int bytes = i2d_PUBKEY(pair->key, &der);
 
 	assert(bytes > 0);
 	char *base64 = g_base64_encode(der, (size_t)bytes);
 
 	tm__dkim_key__init(key);
 	key->created = clock_real_seconds();
-	key->selector = new_selector(key->created, a);
 	key->public_key = arena_strdup(a, span_str(base64));
-	key->private_key = bundle_pem(&pair, a);
+	key->private_key = bundle_pem(pair, a);
 	assert(key->private_key != NULL);
 	g_free(base64);
 	OPENSSL_free(der);
+	return key;
+}
+
+Tm__DkimKey *dkim_key_generate(struct arena *a)
+{
+	struct tls_bundle pair = { .key = EVP_RSA_gen(DKIM_BITS) };
+	Tm__DkimKey *key = dkim_key_of(&pair, a);
+
+	key->selector = new_selector(key->created, a);
 	tls_bundle_free(&pair);
 	return key;
+}
+
+/* RFC 6376, section 3.1, and underscores, which are in use. */
+static bool is_selector(const char *selector, const char *domain)
+{
+	return strlen(selector) + strlen("._domainkey.") + strlen(domain) <=
+		       RESOLVE_NAME_MAX_BYTES &&
+	       g_regex_match_simple("^[\\w-]{1,63}(\\.[\\w-]{1,63})*\\z", selector, 0, 0) &&
+	       g_str_is_ascii(selector);
+}
+
+/* The size is checked first, because the test of the primes takes long. */
+static bool is_usable_for_dkim(EVP_PKEY *key)
+{
+	if (!EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_get_bits(key) < DKIM_MIN_BITS ||
+	    !is_supported_key(key))
+		return false;
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new(key, NULL);
+	bool is_intact = context != NULL && EVP_PKEY_pairwise_check(context) == 1;
+
+	EVP_PKEY_CTX_free(context);
+	return is_intact;
+}
+
+const char *dkim_key_parse(const char *domain, const char *selector, const char *pem,
+			   struct arena *a, Tm__DkimKey **ret)
+{
+	char passphrase[] = ""; /* Without one, OpenSSL would prompt on the terminal. */
+	struct span text = without_bom(pem);
+	BIO *in = BIO_new_mem_buf(text.at, (int)text.bytes);
+	struct tls_bundle pair = { .key = PEM_read_bio_PrivateKey(in, NULL, NULL, passphrase) };
+	const char *mistake = NULL;
+
+	(void)BIO_free(in);
+	if (!is_selector(selector, domain))
+		mistake = "the selector is not a valid DNS name, or is too long";
+	else if (pair.key == NULL)
+		mistake = "the private key is not in PEM format, or has a passphrase";
+	else if (!is_usable_for_dkim(pair.key))
+		mistake = "the key must be an intact RSA key of 1024 to 4096 bits";
+	if (mistake == NULL) {
+		*ret = dkim_key_of(&pair, a);
+		(*ret)->selector = arena_strdup(a, span_str(selector));
+	}
+	ERR_clear_error();
+	tls_bundle_free(&pair);
+	return mistake;
 }
 
 /* ---- certificates ---- */
@@ -115,16 +187,6 @@ static int64_t unix_time_of(const ASN1_TIME *at)
 	return ASN1_TIME_to_tm(at, &parts) == 1 ? timegm(&parts) : 0;
 }
 
-/* Oversized private parameters would make every handshake slow. */
-static bool is_supported_key(EVP_PKEY *key)
-{
-	if (!EVP_PKEY_is_a(key, "EC") &&
-	    (!EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_get_bits(key) > RSA_MAX_BITS))
-		return false;
-	/* An RSA key has two numbers of its full length, and five of half of it. */
-	return i2d_PrivateKey(key, NULL) <= 5 * RSA_MAX_BITS / 8;
-}
-
 static const char *take_bundle(const struct tls_bundle *b, struct arena *a, Tm__CertificateRow *row)
 {
 	row->uploaded = clock_real_seconds();
@@ -139,12 +201,6 @@ static const char *take_bundle(const struct tls_bundle *b, struct arena *a, Tm__
 		return "a key or a signature of the certificate is too weak";
 	row->pem = bundle_pem(b, a);
 	return row->pem == NULL ? "the certificate is damaged" : take_host_names(b->leaf, a, row);
-}
-
-/* Windows editors begin a file with a byte order mark. */
-static struct span without_bom(const char *text)
-{
-	return span_str(g_str_has_prefix(text, "\xef\xbb\xbf") ? text + 3 : text);
 }
 
 const char *certificate_row_parse(const char *certificates, const char *key, struct arena *a,

@@ -1,4 +1,4 @@
-/* key_material.h: generates DKIM keys, and converts uploaded certificates into rows.
+/* key_material.h: generates DKIM keys, and converts uploaded keys and certificates into rows.
  * Thread: any that may block. */
 #ifndef SERVER_KEYS_KEY_MATERIAL_H
 #define SERVER_KEYS_KEY_MATERIAL_H
@@ -8,6 +8,10 @@
 
 /* Returns a new key in `a`. This takes up to a second. */
 Tm__DkimKey *dkim_key_generate(struct arena *a);
+/* Validates a key in PEM and its selector, and sets *ret to a key in `a`. Returns NULL, or a
+ * constant that describes the mistake. This takes up to a second. */
+const char *dkim_key_parse(const char *domain, const char *selector, const char *pem,
+			   struct arena *a, Tm__DkimKey **ret);
 /* Returns false if the names of the domain's DKIM records would be too long for the DNS. */
 bool dkim_fits_domain(const char *domain);
 

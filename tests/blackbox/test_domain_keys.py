@@ -11,8 +11,8 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from lib.domain_keys import (certificate, presented, presented_on, selectors, signing_selector,
-                             upload)
+from lib.domain_keys import (certificate, dkim_key, presented, presented_on, selectors,
+                             signing_selector, upload)
 from lib.erasure import find, run_erase
 from lib.managesievec import Sieve
 from lib.mtac import Lookup, add_domain, serve_mta, tidemark
@@ -159,6 +159,34 @@ def test_a_later_owner_of_the_domain_gets_no_keys(s, domain):
     assert signing_selector(s.keys, domain) == "" and presented(s.ports["imaps"], domain) != pem
     add_domain(s.admin, domain)
     assert selectors(s.admin, domain)["active"] != first
+
+
+def test_keys_are_imported_from_opendkim_and_rspamd(s, domain, tmp_path):
+    def imported(source, *more):
+        done = tidemark("domain", "import-dkim", "--from", str(tmp_path / source), *more,
+                        "--admin", s.at)
+        failed = [one["domain"] for one in json.loads(done.stdout)["failed"]]
+        assert done.returncode == bool(failed)
+        return failed, selectors(s.admin, domain)
+    first = selectors(s.admin, domain)["active"]
+    for name in ("o/%s/one.private", "r/%s.two.key", "r/%s.three.key", "r/not-%s.two.key",
+                 "plain/%s.key"):
+        (tmp_path / (name % domain)).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / (name % domain)).write_text(dkim_key()[0])
+    (tmp_path / "table").write_text("# Keys\nx {0}:a.b:./plain/{0}.key\n".format(domain))
+    assert imported("o") == imported("o") == ([], {"active": "one", "retired": first})
+    assert imported("r") == ([domain, "not-" + domain], {"active": "one", "retired": first})
+    assert imported("r", domain, "--selector", "two") == ([], {"active": "two", "retired": "one"})
+    assert imported("plain", "--selector", "one") == ([], {"active": "one", "retired": "two"})
+    assert imported("table") == ([], {"active": "a.b", "retired": "one"})
+
+
+def test_unusable_dkim_keys_are_refused(s, domain):
+    good = dkim_key()[0]
+    for selector, key in (("a b", good), ("a\n", good), ("", good), ("a." * 120 + "a", good),
+                          ("a", ""), ("a", certificate()["key"]), (None, good)):
+        assert s.admin.request("POST", "/domains/%s/dkim/import" % domain,
+                               {"selector": selector, "key": key})[0] == 400, selector
 
 
 def test_certbot_uploads(s, domain, tmp_path):

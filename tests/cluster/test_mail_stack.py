@@ -10,7 +10,7 @@ import types
 import pytest
 
 from lib import clusters
-from lib.domain_keys import presented, selectors, signing_selector, upload
+from lib.domain_keys import dkim_key, presented, selectors, signing_selector, upload
 from lib.jmap_sender import Sender
 from lib.mail_stack import NameServer, Stack, make_key_directory
 from lib.managesievec import Sieve
@@ -369,6 +369,15 @@ def test_a_new_key_signs_only_after_its_activation(site):
         keys["next"]})
     assert site.names.signer(site.submit(ANN)) == ("a.example", keys["next"])
     assert keys["active"] in site.command("dns", "a.example")
+
+
+def test_an_imported_key_signs_without_a_change_of_the_dns(site, tmp_path):
+    pem, public = dkim_key()
+    (tmp_path / "key").write_text(pem)
+    site.names.publish('old._domainkey.b.example. IN TXT "v=DKIM1; p=%s"' % public)
+    site.command("import-dkim", "b.example", "--selector", "old", "--key", str(tmp_path / "key"))
+    wait_until(lambda: signing_selector(site.keys(1), "b.example") == "old")
+    assert site.names.signer(site.submit_text(message(BOB), BOB, BOB)) == ("b.example", "old")
 
 
 def test_a_certificate_reaches_postfix_and_all_nodes(site):

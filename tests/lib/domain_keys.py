@@ -1,4 +1,5 @@
 """domain_keys.py: makes certificates for customers, and checks which keys a node uses."""
+import base64
 import datetime
 import os
 import socket
@@ -6,7 +7,7 @@ import ssl
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from lib.imapc import insecure_tls
 from lib.mtac import TIMEOUT
@@ -27,6 +28,14 @@ def certificate(*names, days=(-1, 90), key=None):
     return {"certificate": made.sign(key, hashes.SHA256()).public_bytes(pem).decode(),
             "key": key.private_bytes(pem, serialization.PrivateFormat.TraditionalOpenSSL,
                                      serialization.NoEncryption()).decode()}
+
+
+def dkim_key():
+    """Returns a small key in PEM, and its public key as in a DNS record."""
+    key = rsa.generate_private_key(65537, 1024)
+    public = key.public_key().public_bytes(serialization.Encoding.DER,
+                                           serialization.PublicFormat.SubjectPublicKeyInfo)
+    return certificate(key=key)["key"], base64.b64encode(public).decode()
 
 
 def upload(admin, domain, *names, **more):

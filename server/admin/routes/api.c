@@ -213,6 +213,12 @@ static const struct operation operations[] = {
 		     "key's record first.",
 	  .audit = "activated the next DKIM key of {domain}", .answer = "keys*:[DkimKey]",
 	  .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/dkim/import", dkim_upload, .roles = FOR_DOMAIN,
+	  .extra_body_bytes = 4096,
+	  .summary = "Sign with an existing RSA key, in PEM, and retire the active one. The record "
+		     "of its selector must be published already.",
+	  .audit = "imported a DKIM key for {domain}", .body = "selector*:string key*:string",
+	  .answer = "keys*:[DkimKey]", .faults = "404 409 503" },
 	{ "GET", "/domains/{domain}/certificates", certificates_get, .roles = FOR_STAFF,
 	  .summary = "List a domain's TLS certificates.", .answer = "certificates*:[Certificate]",
 	  .faults = "404 409 503" },

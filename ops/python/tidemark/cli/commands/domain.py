@@ -78,6 +78,17 @@ COMMAND = Command(
            Option("--activate", "", "Sign with the next key. Publish its DNS record first."),
            *API), PIPED + """{"keys":[{"selector":..,"state":"active"|"next"|"retired",
           "created":..,"record":{..}},..]}."""),
+     Verb("import-dkim", "sign with existing DKIM keys", "domain.dkim_import:run",
+          """Each key signs immediately, so its record must be published already. Pass either NAME,
+          --selector and --key, or --from, which NAME and --selector then narrow down.""",
+          (Word("NAME", "name", "", values.optional_name),),
+          (Option("--key", "FILE", "The private RSA key, in PEM."),
+           Option("--selector", "SELECTOR", "The selector of the key."),
+           Option("--from", "PATH", """OpenDKIM's KeyTable, or a directory with files named
+                  DOMAIN/SELECTOR.private (OpenDKIM) or DOMAIN.SELECTOR.key (rspamd). With
+                  --selector, DOMAIN.key and DOMAIN.private are found too.""", dest="source"),
+           *API), """Prints {"imported":[{"domain":..,"selector":..},..],"failed":[{"domain":..,
+          "error":..},..]}, and exits with 1 if a domain has failed."""),
      Verb("certificates", "list a domain's TLS certificates", "domain.keys:list_certificates", "",
           (NAME,), API, PIPED + '{"certificates":[%s,..]}.' % CERTIFICATE_JSON),
      Verb("upload-certificate", "store a TLS certificate with a domain",

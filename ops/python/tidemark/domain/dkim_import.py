@@ -1,0 +1,85 @@
+"""dkim_import.py: ops/domain import-dkim, for one key or for those of OpenDKIM or rspamd."""
+from __future__ import annotations
+
+import pathlib
+import re
+from typing import Iterator, NamedTuple
+
+from tidemark.account_names import ascii_domain
+from tidemark.admin import Json, path_part
+from tidemark.domain.keys import pem_blocks
+from tidemark.domain.verbs import Command
+from tidemark.messages import Trouble, Usage, print_json, say
+
+
+class KeyFile(NamedTuple):
+    domain: str
+    selector: str
+    path: pathlib.Path
+
+
+def keys_in_table(table: pathlib.Path) -> Iterator[KeyFile]:
+    for number, line in enumerate(table.read_text("utf-8", "replace").splitlines(), 1):
+        entry = line.partition("#")[0].strip()
+        if found := re.fullmatch(r"\S+\s+([^:\s]+):([^:\s]+):([./].*)", entry):
+            yield KeyFile(found[1], found[2], table.parent / found[3])
+        elif entry:
+            raise Trouble("%s:%d is not NAME DOMAIN:SELECTOR:FILE" % (table, number))
+
+
+def keys_in_directory(directory: pathlib.Path, selector: str) -> Iterator[KeyFile]:
+    """Only `selector` can tell whether the last part of a file's name belongs to the domain."""
+    for path in sorted(directory.iterdir()):
+        if path.is_dir():
+            yield from (KeyFile(path.name, key.stem, key) for key in sorted(path.iterdir())
+                        if key.suffix == ".private")
+        elif path.suffix in (".key", ".private"):
+            domain, _, last = path.stem.rpartition(".")
+            if selector:
+                yield KeyFile(path.stem.removesuffix("." + selector), selector, path)
+            else:
+                yield KeyFile(domain, last, path)
+
+
+def find_keys(c: Command) -> list[KeyFile]:
+    selector = c.given.selector or ""
+    if c.given.key and c.name and selector and not c.given.source:
+        return [KeyFile(c.name, selector, pathlib.Path(c.given.key))]
+    if c.given.key or not c.given.source:
+        raise Usage("pass either NAME, --selector and --key, or --from")
+    source = pathlib.Path(c.given.source)
+    found = keys_in_directory(source, selector) if source.is_dir() else keys_in_table(source)
+    keys = [key for key in found if selector in ("", key.selector) and
+            (not c.name or ascii_domain(key.domain.lower()) == ascii_domain(c.name.lower()))]
+    if not keys:
+        raise Trouble("%s has no matching key" % source)
+    return keys
+
+
+def import_key(c: Command, keys: list[KeyFile]) -> None:
+    """`keys` are all those of one domain."""
+    if len(keys) > 1:
+        raise Trouble("it has several keys (%s); choose one with NAME and --selector" %
+                      ", ".join(key.selector for key in keys))
+    key, = keys
+    if "." not in key.domain:
+        raise Trouble("%s is not named after a domain and a selector; pass --selector" % key.path)
+    c.admin.ask("POST", "/domains/%s/dkim/import" % path_part(key.domain),
+                {"selector": key.selector, "key": pem_blocks(str(key.path), "PRIVATE KEY")})
+
+
+def run(c: Command) -> int:
+    by_domain: dict[str, list[KeyFile]] = {}
+    for key in dict.fromkeys(find_keys(c)):
+        by_domain.setdefault(key.domain.lower(), []).append(key)
+    imported: list[Json] = []
+    failed: list[Json] = []
+    for domain, keys in by_domain.items():
+        try:
+            import_key(c, keys)
+            imported.append({"domain": domain, "selector": keys[0].selector})
+        except (Trouble, OSError) as e:
+            say("%s: %s" % (domain, e))
+            failed.append({"domain": domain, "error": str(e)})
+    print_json({"imported": imported, "failed": failed})
+    return 1 if failed else 0
