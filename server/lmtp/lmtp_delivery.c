@@ -7,6 +7,7 @@
 #include "server/lmtp/lmtp_delivery.h"
 
 #include "replication/router/upload.h"
+#include "server/auth/mail_name.h"
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "server/lmtp/lmtp_store.h"
@@ -57,11 +58,12 @@ struct lmtp_recipient {
 	Tm__Arrival arrival;
 };
 
-/* One partition's share. */
+/* The share of the recipients in one partition that have the same header. */
 struct part {
 	struct lmtp_delivery *delivery;
 	partition_id id;
-	char shared_payer[sizeof("(partition 65535)")]; /* see payer_of() */
+	const char *original; /* for its own X-Original-To; or NULL */
+	char shared_payer[sizeof("(partition 65535, 65535)")]; /* see payer_of() */
 	struct upload *upload;                          /* NULL: given up */
 	bool blocked;
 	uint64_t blocked_since_ms;
@@ -556,17 +558,22 @@ static struct memory_payer payer_of(const struct part *p)
 				      d->count == 1 ? d->recipients[0]->account : p->shared_payer };
 }
 
-static struct part *part_of(struct lmtp_delivery *d, const struct lmtp_recipient *r)
+static struct part *part_of(struct lmtp_delivery *d, const struct lmtp_recipient *r,
+			    const char *original)
 {
 	partition_id id = router_partition(front_router(d->front), r->account);
 
 	for (size_t i = 0; i < d->part_count; i++)
-		if (d->parts[i].id.v == id.v)
+		if (d->parts[i].id.v == id.v && g_strcmp0(d->parts[i].original, original) == 0)
 			return &d->parts[i];
 	struct part *p = &d->parts[d->part_count++];
-	*p = (struct part){ .delivery = d, .id = id };
+	*p = (struct part){ .delivery = d, .id = id, .original = original };
 	arena_init(&p->arena);
-	(void)g_snprintf(p->shared_payer, sizeof(p->shared_payer), "(partition %u)", id.v);
+	if (original == NULL)
+		(void)g_snprintf(p->shared_payer, sizeof(p->shared_payer), "(partition %u)", id.v);
+	else /* Many copies must not exhaust one share. */
+		(void)g_snprintf(p->shared_payer, sizeof(p->shared_payer), "(partition %u, %zu)",
+				 id.v, d->part_count);
 	const struct upload_owner owner = {
 		.data = p, .ready = on_ready, .stored = on_stored, .payer = payer_of(p)
 	};
@@ -594,6 +601,19 @@ static bool put_to_parts(struct lmtp_delivery *d, struct span bytes)
 	return false;
 }
 
+static void put_originals(struct lmtp_delivery *d)
+{
+	for (size_t i = 0; i < d->part_count; i++) {
+		struct part *p = &d->parts[i];
+		if (p->original == NULL || p->upload == NULL)
+			continue;
+		char *field = g_strdup_printf("X-Original-To: %s\r\n", p->original);
+
+		(void)upload_put(p->upload, span_str(field));
+		g_free(field);
+	}
+}
+
 struct lmtp_delivery *lmtp_delivery_begin(const struct lmtp_delivery_options *o)
 {
 	struct lmtp_delivery *d = mem_zalloc(1, sizeof(*d));
@@ -610,13 +630,18 @@ struct lmtp_delivery *lmtp_delivery_begin(const struct lmtp_delivery_options *o)
 	d->parts = mem_zalloc(o->count,
 			      sizeof(*d->parts)); /* they must not move: owners point to them */
 	for (size_t i = 0; i < d->count; i++) {
-		d->recipients[i]->delivery = d;
-		if (d->recipients[i]->state != RECIPIENT_KNOWN)
-			d->recipients[i]->part = part_of(d, d->recipients[i]);
+		struct lmtp_recipient *r = d->recipients[i];
+		bool has_own_field = !o->has_original && r->original != NULL &&
+				     mail_address_is_valid(r->original);
+
+		r->delivery = d;
+		if (r->state != RECIPIENT_KNOWN)
+			r->part = part_of(d, r, has_own_field ? r->original : NULL);
 	}
 	if (d->filtering != NULL && d->part_count > 0)
 		lmtp_copy_set_payer(d->filtering->copy, payer_of(&d->parts[0]));
 	(void)put_to_parts(d, o->head); /* it fits any window */
+	put_originals(d);
 	return d;
 }
 

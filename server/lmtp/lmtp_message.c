@@ -16,16 +16,16 @@
 
 enum { REASON_MAX_LINES = 10, REASON_LINE_BYTES = 480 }; /* RFC 5321 4.5.3.1.5 */
 
-/* The recipients share the header, which must not disclose a blind copy. */
-static void put_original(const struct lmtp_session *s, struct buf *out)
+/* Returns the original recipient if it is the same for all, and otherwise NULL. They share the
+ * header, which must not disclose a blind copy. */
+static const char *shared_original(const struct lmtp_session *s)
 {
 	const char *original = lmtp_recipient_original(s->recipients[0]);
 
 	for (size_t i = 1; i < s->recipient_count; i++)
 		if (g_strcmp0(lmtp_recipient_original(s->recipients[i]), original) != 0)
-			return;
-	if (original != NULL && mail_address_is_valid(original))
-		buf_printf(out, "X-Original-To: %s\r\n", original);
+			return NULL;
+	return original != NULL && mail_address_is_valid(original) ? original : NULL;
 }
 
 /* RFC 5321, 4.4. With several recipients nothing that names one of them, so that they share it. */
@@ -36,11 +36,13 @@ static void put_head(struct lmtp_session *s, struct buf *out)
 	const char *only = lmtp_replies_count(s->replies) == 1
 				   ? lmtp_recipient_address(s->recipients[0])
 				   : NULL;
+	const char *original = shared_original(s);
 
 	buf_puts(out, "Return-Path: <");
 	buf_put_span(out, buf_span(&s->sender));
 	buf_puts(out, ">\r\n");
-	put_original(s, out);
+	if (original != NULL)
+		buf_printf(out, "X-Original-To: %s\r\n", original);
 	if (only != NULL)
 		buf_printf(out, "Delivered-To: %s\r\n", only);
 	buf_puts(out, "Received: from ");
@@ -205,6 +207,7 @@ static void begin_message(struct lmtp_session *s)
 		.recipients = s->recipients,
 		.count = s->recipient_count,
 		.head = buf_span(&head),
+		.has_original = shared_original(s) != NULL,
 		.max_bytes = lmtp_message_limit(s),
 		.filtering = lmtp_filtering_new(&lmtp_of(s)->filters, s->script_bytes > 0, &sender),
 		.origin = lmtp_origin_new(

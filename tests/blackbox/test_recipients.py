@@ -161,6 +161,7 @@ def test_the_owner_of_a_catch_all_sees_the_address_but_others_do_not(s):
     assert deliver(s, bind(s, "shop@all.example")) == 250
     assert deliver(s, bind(s, "blind@all.example") + bind(s, ann)) == 250
     assert "X-Original-To: shop@all.example\r\n" in inbox(s, joe)[0]
+    assert "X-Original-To: blind@all.example\r\n" in inbox(s, joe)[1]
     assert "blind@" not in inbox(s, ann)[0]
     trace = str(s.admin.checked("GET", "/accounts/%s/trace" % joe))
     assert "shop@all.example" in trace and "blind@all.example" in trace and ".invalid" not in trace

@@ -356,6 +356,19 @@ def test_local_deliveries_keep_their_sender(site):
                 "Return-Path: <%s>" % sender for sender in senders}
 
 
+def test_a_catch_all_shows_its_address_despite_a_second_recipient(site):
+    for name in "all@b.example", "two@b.example":
+        site.admin.add(name, "pw")
+    site.command("set", "b.example", "--catch-all", "all@b.example")
+    wait_until(lambda: site.mta.rcpt("shop@b.example") == 250)
+    site.mta.send(["shop@b.example", "two@b.example"], message(AUTHOR))
+    site.mta.drain()
+    for name, originals in ("all@b.example", ["shop@b.example"]), ("two@b.example", None):
+        c = site.cluster.connect(1, clusters.Account(name, "pw", None), "INBOX")
+        (_, items), = c.okay("FETCH 1 BODY.PEEK[]").fetches()
+        assert email.message_from_bytes(items["BODY[]"]).get_all("X-Original-To") == originals
+
+
 def test_a_new_key_signs_only_after_its_activation(site):
     site.command("dkim", "a.example", "--rotate")
     keys = selectors(site.admin, "a.example")
