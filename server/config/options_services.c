@@ -205,6 +205,10 @@ static const struct option rows[] = {
 	{ "sieve.mails-per-day", OPTION_NUMBER, AT(sieve.day_max), .max = 10000000,
 	  .preset = "3000", .equal = EQUAL_VALUE,
 	  .doc = "Like sieve.mails-per-hour, but per 24 hours." },
+	{ "sieve.max-redirects", OPTION_NUMBER, AT(sieve.redirects_max), .min = 4, .max = 16,
+	  .preset = "4", .equal = EQUAL_VALUE,
+	  .doc = "Maximum number of addresses to which scripts may redirect one message. A script "
+		 "that exceeds it fails, and gets a warning when it is uploaded." },
 	{ "sieve.timeout", OPTION_DURATION, AT(sieve.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
 	  .doc = "CPU time that Sieve scripts may use for one message. Scripts that take longer "

@@ -75,8 +75,10 @@ struct jmap_offer jmap_offer_of(const struct jmap_session *s)
 								       j->sending != NULL),
 				.upload_max_bytes = message_limit(front) };
 
-	if (j->sieve != NULL)
+	if (j->sieve != NULL) {
 		o.sieve_extensions = sieve_extensions(j->sieve);
+		o.sieve_redirects_max = sieve_redirects_max(j->sieve);
+	}
 	if (config != NULL && config->push.enabled &&
 	    router_knows(front_router(front), FEATURE_PUSH)) {
 		o.capabilities |= JMAP_WEB_PUSH;

@@ -9,7 +9,7 @@
 
 enum { FORWARD_WAIT_SECONDS = 30 * 60 };
 
-static_assert((int)FORWARDING_TARGETS_MAX <= SIEVE_REDIRECTS_MAX, "one script redirects to all");
+static_assert((int)FORWARDING_TARGETS_MAX <= SIEVE_REDIRECTS_MIN, "one script redirects to all");
 static_assert(SIEVE_ACTIONS_MAX + FORWARDING_TARGETS_MAX < SIEVE_FRAME_FILES_MAX,
 	      "each redirect and the vacation reply have a text");
 

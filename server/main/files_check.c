@@ -139,6 +139,7 @@ static void check_scripts(struct check *k, const struct config *c)
 					 .timeout_ms = c->sieve.timeout_ms,
 					 .spam_header = c->sieve.spam_header,
 					 .spam_score = c->sieve.spam_score,
+					 .redirects_max = (unsigned)c->sieve.redirects_max,
 					 .sends = c->sending.relay != NULL };
 	const struct script_names n = { .before = c->sieve.before.at,
 					.before_count = c->sieve.before.count,

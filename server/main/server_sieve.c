@@ -27,6 +27,7 @@ int server_open_sieve(struct server *s)
 					 .timeout_ms = c->sieve.timeout_ms,
 					 .spam_header = c->sieve.spam_header,
 					 .spam_score = c->sieve.spam_score,
+					 .redirects_max = (unsigned)c->sieve.redirects_max,
 					 .sends = c->sending.relay != NULL,
 					 .metrics = s->metrics };
 	struct buf why = { 0 };

@@ -112,13 +112,14 @@ static void put_mechanisms(const struct managesieve_session *s, struct buf *out)
 }
 
 /* What scripts may do, also how many mails one may send on. */
-static void put_extensions(struct buf *out, const char *extensions)
+static void put_extensions(struct buf *out, const struct sieve *sieve)
 {
+	const char *extensions = sieve_extensions(sieve);
 	bool sends =
 		strstr(extensions, "enotify") != NULL; /* it needs the relay as redirect does */
 	char redirects[16];
 
-	(void)snprintf(redirects, sizeof(redirects), "%d", sends ? SIEVE_REDIRECTS_MAX : 0);
+	(void)snprintf(redirects, sizeof(redirects), "%u", sends ? sieve_redirects_max(sieve) : 0);
 	put_capability(out, "SIEVE", extensions);
 	put_capability(out, "MAXREDIRECTS", redirects);
 	if (sends)
@@ -132,7 +133,7 @@ static void put_capabilities(struct managesieve_session *s)
 	put_capability(out, "IMPLEMENTATION", "Tidemark");
 	put_capability(out, "VERSION", "1.0");
 	put_mechanisms(s, out);
-	put_extensions(out, sieve_extensions(managesieve_of(s)->sieve));
+	put_extensions(out, managesieve_of(s)->sieve);
 	if (dialog_offers_tls(&s->dialog) && s->dialog.who.account == NULL)
 		put_capability(out, "STARTTLS", NULL);
 	put_capability(out, "UNAUTHENTICATE", NULL);

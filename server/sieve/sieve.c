@@ -172,9 +172,9 @@ static void fail_start(struct sieve *s, const char *why)
 
 static void start(struct sieve *s, struct worker *w)
 {
-	static char name[] = "tidemark-sieve", sends[] = "sends", keeps[] = "keeps";
+	static char name[] = "tidemark-sieve", keeps[] = "keeps";
 	const char *delimiters = s->options.delimiters == NULL ? "+" : s->options.delimiters;
-	char score[24];
+	char score[24], sends[24];
 	char *const arguments[] = { name,
 				    (char *)(uintptr_t)s->options.hostname,
 				    s->options.sends ? sends : keeps,
@@ -183,6 +183,7 @@ static void start(struct sieve *s, struct worker *w)
 				    score,
 				    NULL };
 
+	(void)snprintf(sends, sizeof(sends), "sends=%u", sieve_redirects_max(s));
 	(void)snprintf(score, sizeof(score), "%llu", (unsigned long long)s->options.spam_score);
 	int rc = process_start(&w->process, s->program, arguments);
 
@@ -681,4 +682,9 @@ const char *sieve_extensions(const struct sieve *s)
 	const char *e = atomic_load(&s->extensions);
 
 	return e == NULL ? "" : e;
+}
+
+unsigned sieve_redirects_max(const struct sieve *s)
+{
+	return s->options.sends ? MAX(s->options.redirects_max, SIEVE_REDIRECTS_MIN) : 0;
 }

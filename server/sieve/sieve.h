@@ -31,6 +31,7 @@ struct sieve_options {
 	const char *spam_header; /* for the test spamtest; NULL: there is none */
 	uint64_t spam_score;     /* that stands there for certain spam */
 	bool sends;              /* there is a relay for what scripts send */
+	unsigned redirects_max;  /* of one run; 0: the default */
 	struct metrics *metrics; /* may be NULL */
 };
 
@@ -46,6 +47,8 @@ void sieve_close(struct sieve **s);
 
 /* "fileinto reject envelope ...", as workers know them; empty until there was one. Thread: any. */
 const char *sieve_extensions(const struct sieve *s);
+/* Returns how many redirects one run may make: 0 without a relay. Thread: any. */
+unsigned sieve_redirects_max(const struct sieve *s);
 
 /* ---- does it compile? ---- */
 

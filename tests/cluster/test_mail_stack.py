@@ -52,7 +52,7 @@ class Site:
             f.write(contents(self.config(1)) + SENDING % 25)
         self.mta = cleanup.enter_context(Stack(printed_from, self.keys(1), SRS, self.names))
         self.sieve, = free_ports(1)
-        self.reconfigure(1, SENDING % self.mta.smtp + 'sieve: {enabled: true}\n'
+        self.reconfigure(1, SENDING % self.mta.smtp + 'sieve: {enabled: true, max-redirects: 6}\n'
                          'managesieve: {listen: "127.0.0.1:%d"}\n'
                          'auth: {master-users: [%s]}\n' % (self.sieve, MASTER))
         self.cluster.wait_healthy()
@@ -316,6 +316,20 @@ def test_nothing_is_signed_for_a_blocked_account(site):
     assert site.signed_by(site.mta.sent()) is None
     assert "id" in Sender(site.jmap, name + "*" + MASTER).send(message("$me"))
     assert site.signed_by(site.mta.sent()) is None
+
+
+def test_the_limit_on_redirects_is_an_option_and_the_upload_warns(site):
+    six = "".join('redirect "%d%s";' % (n, FAR) for n in range(6))
+    name = site.with_script("six", six)
+    site.receive(name)
+    wait_until(lambda: len(site.mta.sink.mails) == 6)
+    site.mta.drain()
+    site.mta.sink.take()
+    with contextlib.closing(Sieve("127.0.0.1", site.sieve)) as c:
+        c.login(name, "pw")
+        for script, code in (("if true {%s} else {%s}", None), ("if true {%s stop;} %s", None),
+                             ("if true {%s} if true {%s}", "WARNINGS")):
+            assert c.okay("PUTSCRIPT", "t", script % (six, six)).code == code, script
 
 
 def test_strangers_get_no_signature(site):

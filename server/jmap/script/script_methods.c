@@ -28,7 +28,7 @@ json_t *jmap_sieve_account(const struct jmap_offer *o)
 	return json_pack("{s:i,s:i,s:i,s:i,s:o,s:o,s:n}", "maxSizeScriptName",
 			 SCRIPT_NAME_MAX_BYTES, "maxSizeScript", SCRIPT_MAX_BYTES,
 			 "maxNumberScripts", SCRIPTS_MAX, "maxNumberRedirects",
-			 sends ? SIEVE_REDIRECTS_MAX : 0, "sieveExtensions", extensions,
+			 sends ? (int)o->sieve_redirects_max : 0, "sieveExtensions", extensions,
 			 "notificationMethods", sends ? json_pack("[s]", "mailto") : json_null(),
 			 "externalLists");
 }

@@ -127,6 +127,46 @@ static void look_at(struct look *l, const struct sieve_ast_node *n)
 	}
 }
 
+/* ---- the number of redirects ---- */
+
+enum { STOPPED = -1 };
+
+struct redirect_count {
+	int limit;
+	unsigned line; /* of the first redirect beyond it; or 0 */
+};
+
+/* Returns the most redirects that a run can have made after the block, or STOPPED. */
+static int count_redirects(struct redirect_count *r, const struct sieve_ast_node *block, int count)
+{
+	const struct sieve_ast_node *c = block->commands == NULL ? NULL : block->commands->head;
+	int before = count; /* the current chain of if, elsif and else */
+
+	for (; c != NULL && count != STOPPED; c = c->next) {
+		if (strcasecmp(c->identifier, "stop") == 0)
+			return STOPPED;
+		if (strcasecmp(c->identifier, "redirect") == 0 && ++count > r->limit && r->line == 0)
+			r->line = c->source_line;
+		if (strncasecmp(c->identifier, "els", 3) != 0)
+			before = count;
+		int after = count_redirects(r, c, before);
+
+		count = after > count ? after : count;
+	}
+	return count;
+}
+
+static void warn_of_redirects(const struct look *l, const struct sieve_ast_node *root, unsigned max)
+{
+	struct redirect_count r = { .limit = (int)max };
+
+	(void)count_redirects(&r, root, 0);
+	if (r.line != 0)
+		sieve_warning(l->errors, sieve_error_script_location(l->script, r.line),
+			      "a message that reaches more than %u redirects is not redirected at all",
+			      max);
+}
+
 /* ---- from one to the other ---- */
 
 static struct sieve_binary *generate(struct sieve_ast *ast, enum sieve_compile_flags flags,
@@ -145,18 +185,20 @@ static struct sieve_binary *generate(struct sieve_ast *ast, enum sieve_compile_f
 	return b;
 }
 
-struct sieve_binary *compile(struct sieve_instance *sieve, const Tm__SieveScript *s, bool sends,
+struct sieve_binary *compile(struct sieve_instance *sieve, const Tm__SieveScript *s, unsigned redirects_max,
 			     enum sieve_compile_flags more, struct sieve_error_handler *errors)
 {
 	enum sieve_compile_flags flags = (s->global ? 0 : SIEVE_COMPILE_FLAG_NOGLOBAL) | more;
 	struct sieve_script *script = open_script(sieve, s);
 	struct sieve_parser *p = sieve_parser_create(script, errors, NULL);
-	struct look l = { script, errors, sends, true };
+	struct look l = { script, errors, redirects_max > 0, true };
 	struct sieve_ast *ast = NULL;
 	struct sieve_binary *b = NULL;
 
 	if (p != NULL && sieve_parser_run(p, &ast)) {
 		look_at(&l, sieve_ast_root(ast));
+		if (l.sends && (more & SIEVE_COMPILE_FLAG_UPLOADED) != 0)
+			warn_of_redirects(&l, sieve_ast_root(ast), redirects_max);
 		b = generate(ast, flags, errors);
 	}
 	if (b != NULL && !l.good)

@@ -40,7 +40,7 @@ struct engine {
 	struct mail_user *raw;  /* in whose the message stands: */
 	struct mailbox *box;    /* this one; NULL: there was none yet */
 	const char *hostname;
-	bool sends;
+	unsigned redirects_max;
 	struct dovecot_sieve_settings settings;
 	struct event *event;    /* of all runs */
 	const char *extensions; /* "fileinto reject ..." */
@@ -53,7 +53,7 @@ static struct dovecot_sieve_settings settings_of(const struct engine_options *o)
 	/* Loops of redirects are detected by these. */
 	static const char *const marks[] = { "X-Sieve", "X-Sieve-Redirected-From", NULL };
 	struct dovecot_sieve_settings s = {
-		.max_redirects = i_strdup_printf("%d", o->sends ? SIEVE_REDIRECTS_MAX : 0),
+		.max_redirects = i_strdup_printf("%u", o->redirects_max),
 		.max_actions = i_strdup_printf("%d", SIEVE_ACTIONS_MAX),
 		.max_script_size = i_strdup_printf("%d", SIEVE_SCRIPT_MAX_BYTES),
 		.delimiters = o->delimiters,
@@ -72,7 +72,7 @@ static struct dovecot_sieve_settings settings_of(const struct engine_options *o)
 static const char *wanted_extensions(const struct engine *e)
 {
 	return t_strconcat("+editheader +special-use",
-			   e->sends ? " +vacation-seconds" : " -vacation -enotify",
+			   e->redirects_max > 0 ? " +vacation-seconds" : " -vacation -enotify",
 			   e->settings.spam_header == NULL ? "" : " +spamtest +spamtestplus", NULL);
 }
 
@@ -127,7 +127,7 @@ struct engine *engine_open(const struct engine_options *o)
 	struct engine *e = mem_zalloc(1, sizeof(*e));
 
 	e->hostname = o->hostname;
-	e->sends = o->sends;
+	e->redirects_max = o->redirects_max;
 	open_service();
 	e->settings = settings_of(o);
 	if (!addresses_allow_utf8())
@@ -154,7 +154,7 @@ static bool check(struct engine *e, const struct run *r, struct sieve_error_hand
 	for (size_t i = 0; i < r->request->n_scripts; i++) {
 		const Tm__SieveScript *s = r->request->scripts[i];
 		struct sieve_binary *b =
-			compile(e->sieve, s, e->sends, SIEVE_COMPILE_FLAG_UPLOADED, errors);
+			compile(e->sieve, s, e->redirects_max, SIEVE_COMPILE_FLAG_UPLOADED, errors);
 		good = good && b != NULL;
 		if (b != NULL)
 			sieve_close(&b);
@@ -286,7 +286,7 @@ static struct sieve_binary *get_binary(struct engine *e, const Tm__SieveScript *
 
 	if (b != NULL)
 		return b;
-	b = compile(e->sieve, s, e->sends, 0, errors);
+	b = compile(e->sieve, s, e->redirects_max, 0, errors);
 	if (b != NULL && run_scripts_asked() == asked)
 		compiled_keep(e->compiled, s, b);
 	return b;

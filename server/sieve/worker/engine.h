@@ -14,7 +14,7 @@ struct engine;
 struct engine_options {
 	const char *hostname;
 	const char *delimiters; /* between the user and the detail of an address */
-	bool sends;             /* there is a relay, so redirect, vacation and notify are there */
+	unsigned redirects_max; /* 0: there is no relay, and no redirect, vacation or notify */
 	const char *spam;       /* for the test spamtest (RFC 5235): a header field; NULL: none */
 	const char *spam_max;   /* what stands in it for certain spam */
 };

@@ -1,7 +1,7 @@
 /* main.c: a worker of server/sieve: it runs Sieve scripts for the server, one request at a time,
  * and says what they ask for. It does nothing of it itself: it has neither files nor network.
  *
- *	tidemark-sieve HOSTNAME sends|keeps [SPAM-HEADER SCORE]
+ *	tidemark-sieve HOSTNAME sends[=REDIRECTS]|keeps DELIMITERS [SPAM-HEADER SCORE]
  *
  * Standard input is the server's socket. The first answer comes by itself and says which extensions
  * there are. Whatever hangs or breaks is the server's business: it ends the process and starts
@@ -184,6 +184,16 @@ static void say_hello(const struct engine *e)
 	say(&hello.base, NULL);
 }
 
+/* After an upgrade of the package, the running server may still pass no number. */
+static unsigned redirects_max_of(const char *mode)
+{
+	static const char prefix[] = "sends=";
+
+	if (strncmp(mode, prefix, strlen(prefix)) == 0)
+		return (unsigned)strtoul(mode + strlen(prefix), NULL, 10);
+	return strcmp(mode, "sends") == 0 ? SIEVE_REDIRECTS_MIN : 0;
+}
+
 int main(int argc, char **argv)
 {
 	if (argc != 4 && argc != 6) {
@@ -194,7 +204,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	const struct engine_options o = { .hostname = argv[1],
-					  .sends = strcmp(argv[2], "sends") == 0,
+					  .redirects_max = redirects_max_of(argv[2]),
 					  .delimiters = argv[3],
 					  .spam = argc == 6 ? argv[4] : NULL,
 					  .spam_max = argc == 6 ? argv[5] : NULL };
