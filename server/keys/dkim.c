@@ -65,8 +65,8 @@ static bool edit_dkim_row(const struct domain_keys *k, Tm__DirectoryRow *row, en
 	return true;
 }
 
-static Tm__Outcome try_dkim_step(struct domain_keys *k, const Tm__DomainRow *d, struct dkim_edit edit,
-				 struct arena *a, const Tm__DkimRow **ret)
+static Tm__Outcome try_dkim_step(struct domain_keys *k, const Tm__DomainRow *d,
+				 struct dkim_edit edit, struct arena *a, const Tm__DkimRow **ret)
 {
 	Tm__ChangeDirectory change = TM__CHANGE_DIRECTORY__INIT;
 
@@ -76,7 +76,10 @@ static Tm__Outcome try_dkim_step(struct domain_keys *k, const Tm__DomainRow *d, 
 
 	if (outcome != TM__OUTCOME__DONE)
 		return outcome;
-	bool is_changed = edit.imported != NULL ? import_key(change.row, edit.imported, a) : dkim_fits_domain(d->name) && edit_dkim_row(k, change.row, edit.step, a);
+	bool is_changed =
+		edit.imported != NULL
+			? import_key(change.row, edit.imported, a)
+			: dkim_fits_domain(d->name) && edit_dkim_row(k, change.row, edit.step, a);
 
 	*ret = change.row->dkim;
 	if (!is_changed)
@@ -90,7 +93,7 @@ static Tm__Outcome try_dkim_step(struct domain_keys *k, const Tm__DomainRow *d, 
 }
 
 static Tm__Outcome apply_edit(struct domain_keys *k, const char *domain, struct dkim_edit edit,
-		       struct arena *a, const Tm__DkimRow **ret)
+			      struct arena *a, const Tm__DkimRow **ret)
 {
 	const Tm__DomainRow *d;
 	Tm__Outcome outcome = domain_keys_find(k, domain, a, &d);

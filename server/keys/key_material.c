@@ -11,9 +11,9 @@
 #include <openssl/x509v3.h>
 
 enum {
-	DKIM_BITS = 2048,    /* RFC 8301, section 3.2 */
+	DKIM_BITS = 2048,     /* RFC 8301, section 3.2 */
 	DKIM_MIN_BITS = 1024, /* likewise */
-	RSA_MAX_BITS = 4096, /* Handshakes run on the event loops. */
+	RSA_MAX_BITS = 4096,  /* Handshakes run on the event loops. */
 	CLOCK_SKEW_SECONDS = 300,
 };
 

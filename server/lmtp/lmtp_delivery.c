@@ -64,7 +64,7 @@ struct part {
 	partition_id id;
 	const char *original; /* for its own X-Original-To; or NULL */
 	char shared_payer[sizeof("(partition 65535, 65535)")]; /* see payer_of() */
-	struct upload *upload;                          /* NULL: given up */
+	struct upload *upload;                                 /* NULL: given up */
 	bool blocked;
 	uint64_t blocked_since_ms;
 	struct arena arena;

@@ -104,8 +104,8 @@ static void verify_and_send(struct mails *s, const char *sender)
 
 	s->sender = g_strdup(sender);
 	if (author != NULL)
-		(void)sender_check_start_signed(s->o.front, s->o.account, author, on_author_verified,
-					     s);
+		(void)sender_check_start_signed(s->o.front, s->o.account, author,
+						on_author_verified, s);
 	else
 		on_author_verified(s, SENDER_DENIED);
 	g_free(author);

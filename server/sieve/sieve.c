@@ -686,5 +686,7 @@ const char *sieve_extensions(const struct sieve *s)
 
 unsigned sieve_redirects_max(const struct sieve *s)
 {
-	return s->options.sends ? MAX(s->options.redirects_max, SIEVE_REDIRECTS_MIN) : 0;
+	if (!s->options.sends)
+		return 0;
+	return s->options.redirects_max == 0 ? SIEVE_REDIRECTS_MIN : s->options.redirects_max;
 }

@@ -31,9 +31,9 @@ enum {
 	SIEVE_FIELDS_MAX = 10000,
 	SIEVE_ERRORS_MAX = 20, /* told at once */
 	SIEVE_ERRORS_MAX_BYTES = 16 << 10,
-	SIEVE_ACTIONS_MAX = 16, /* of one run */
+	SIEVE_ACTIONS_MAX = 16,  /* of one run */
 	SIEVE_REDIRECTS_MIN = 4, /* of sieve.max-redirects, and its default */
-	SIEVE_HOPS_MAX = 50, /* Received fields of what is redirected: it goes in circles */
+	SIEVE_HOPS_MAX = 50,     /* Received fields of what is redirected: it goes in circles */
 };
 static_assert(SIEVE_ACTIONS_MAX < SIEVE_FRAME_FILES_MAX, "each may have a text of its own");
 

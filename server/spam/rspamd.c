@@ -15,6 +15,20 @@ static size_t keep_beginning(char *at, size_t one, size_t count, void *data)
 	return one * count;
 }
 
+/* A response with status 204 has no body, so rspamd's reason is only in the status line. */
+static size_t keep_reason(char *at, size_t one, size_t count, void *data)
+{
+	static const char prefix[] = "HTTP/1.1 204 ";
+	const size_t skipped = sizeof(prefix) - 1;
+	struct rspamd_answer *a = data;
+
+	if (one * count > skipped && memcmp(at, prefix, skipped) == 0) {
+		(void)keep_beginning(at + skipped, 1, one * count - skipped, a);
+		(void)g_strchomp(a->why);
+	}
+	return one * count;
+}
+
 static int abort_if_closing(void *server, curl_off_t to_get, curl_off_t got, curl_off_t to_send,
 			    curl_off_t sent)
 {
@@ -35,7 +49,7 @@ static struct curl_slist *add_field(struct curl_slist *header, const char *name,
 }
 
 /* rspamd reports a message that it already knows with status 208 or 404, depending on its version
- * and on its cache. */
+ * and on its cache. Without a store for its statistics, it blames the "learn conditions". */
 static enum rspamd_outcome outcome_of(CURL *easy, CURLcode rc, const struct rspamd_answer *a)
 {
 	curl_off_t began = 0;
@@ -48,6 +62,8 @@ static enum rspamd_outcome outcome_of(CURL *easy, CURLcode rc, const struct rspa
 		return RSPAMD_LEARNED;
 	if (a->status == 502 || a->status == 503) /* from a reverse proxy */
 		return RSPAMD_UNREACHABLE;
+	if (strstr(a->why, "learn conditions denied") != NULL)
+		return RSPAMD_FAILED;
 	return a->status / 100 == 2 || strstr(a->why, "already learned") != NULL ? RSPAMD_IGNORED
 										 : RSPAMD_FAILED;
 }
@@ -59,6 +75,8 @@ static void set_request(CURL *easy, const struct rspamd_server *server, struct s
 	(void)curl_easy_setopt(easy, CURLOPT_POSTFIELDS, message.bytes == 0 ? "" : message.at);
 	(void)curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, keep_beginning);
 	(void)curl_easy_setopt(easy, CURLOPT_WRITEDATA, answer);
+	(void)curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, keep_reason);
+	(void)curl_easy_setopt(easy, CURLOPT_HEADERDATA, answer);
 	(void)curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, abort_if_closing);
 	(void)curl_easy_setopt(easy, CURLOPT_XFERINFODATA, server);
 	(void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
@@ -80,6 +98,8 @@ void rspamd_learn(const struct rspamd_server *server, bool is_spam, const char *
 
 	header = add_field(header, "Content-Type", "message/rfc822");
 	header = add_field(header, "Deliver-To", recipient);
+	/* This disables the stock learn condition, whose refusal would look like a failure. */
+	header = add_field(header, "Learn-Type", "bulk");
 	if (server->password != NULL)
 		header = add_field(header, "Password", server->password);
 	(void)curl_easy_setopt(easy, CURLOPT_URL, url);

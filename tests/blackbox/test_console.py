@@ -531,9 +531,10 @@ def test_the_dns_records_agree_with_the_command(site):
     printed = subprocess.run([os.path.join(ROOT, "ops/domain"), "dns", "bücher.example", "--config",
                               site.server.config], capture_output=True, text=True, check=True,
                              env=dict(os.environ, TIDEMARKD=binary())).stdout
-    records = site.admin.checked("GET", quote("/domains/bücher.example/dns"))["records"]
-    assert [line.split(None, 3) for line in printed.splitlines()] == [
-        [r["name"] + ".", "IN", r["type"], r["value"]] for r in records]
+    answer = site.admin.checked("GET", quote("/domains/bücher.example/dns"))
+    assert [line.split(None, 3) for line in printed.splitlines() if line[0] != ";"] == [
+        [r["name"] + ".", "IN", r["type"], r["value"]]
+        for r in answer["records"] + answer["operator_records"]]
 
 
 def test_the_aliases_of_an_account_are_listed(site):

@@ -1,5 +1,7 @@
-"""Spam learning with a real rspamd. Its configuration is complete in itself: it loads no modules
-and no maps, and its only name server is a socket of the test, which must receive nothing."""
+"""Spam learning with a real rspamd. It has the stock classifier, but loads no modules and no maps,
+and its only name server is a socket of the test, which must receive nothing."""
+import contextlib
+import glob
 import json
 import os
 import shutil
@@ -12,6 +14,7 @@ import pytest
 
 from lib import imapc
 from lib.mails import simple_mail
+from lib.mtas import printed, replaced, unpacked
 from lib.ports import free_ports
 from lib.server import Server
 from lib.waiting import wait_until
@@ -27,13 +30,7 @@ options {
 logging { type = "file"; filename = "@DIR@/log"; level = "info"; }
 lang_detection { languages_enable = ["en"]; }
 actions { reject = 15; }
-classifier "bayes" {
-  tokenizer { name = "osb"; }
-  cache { path = "@DIR@/learned.sqlite"; }
-  backend = "sqlite3"; min_tokens = 11; min_learns = 1;
-  statfile { symbol = "BAYES_HAM"; path = "@DIR@/ham.sqlite"; spam = false; }
-  statfile { symbol = "BAYES_SPAM"; path = "@DIR@/spam.sqlite"; spam = true; }
-}
+.include "/etc/rspamd/statistic.conf"
 worker "controller" {
   bind_socket = "127.0.0.1:@PORT@"; count = 1; password = "reader"; enable_password = "teacher";
 }
@@ -51,13 +48,35 @@ def request(url):
         return None
 
 
-@pytest.fixture
-def rspamd():
+@contextlib.contextmanager
+def redis(port):
+    root = unpacked("redis-tools")  # Debian's redis-server is a link to this program.
+    process = subprocess.Popen(
+        ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""],
+        executable=root + "/usr/bin/redis-check-rdb",
+        env={"LD_LIBRARY_PATH": ":".join(glob.glob(root + "/usr/lib/*/"))})
+
+    def is_listening():
+        with socket.socket() as s:
+            return s.connect_ex(("127.0.0.1", port)) == 0
+    try:
+        wait_until(is_listening)
+        yield
+    finally:
+        process.terminate()
+        process.wait()
+
+
+@contextlib.contextmanager
+def rspamd(classifier):
     (port,) = free_ports(1)
     with tempfile.TemporaryDirectory() as folder, socket.socket(type=socket.SOCK_DGRAM) as dns:
         dns.bind(("127.0.0.1", 0))
         with open(os.path.join(folder, "tlds"), "w") as f:
             f.write("org\nnet\n")  # the complete list takes long to compile
+        os.mkdir(os.path.join(folder, "local.d"))
+        with open(os.path.join(folder, "local.d/classifier-bayes.conf"), "w") as f:
+            f.write(classifier)
         config = os.path.join(folder, "rspamd.conf")
         with open(config, "w") as f:
             f.write(CONFIG.replace("@DIR@", folder).replace("@PORT@", str(port))
@@ -67,7 +86,7 @@ def rspamd():
             for name in ("CONFDIR", "LOCAL_CONFDIR", "DBDIR", "RUNDIR", "LOGDIR")])
         url = "http://127.0.0.1:%d" % port
         try:
-            wait_until(lambda: process.poll() is not None or request(url + "/stat"))
+            wait_until(lambda: process.poll() is not None or request(url + "/auth"))
             assert process.poll() is None
             yield url
         finally:
@@ -77,18 +96,14 @@ def rspamd():
             dns.recv(512, socket.MSG_DONTWAIT)
 
 
-def test_rspamd_learns_from_users(rspamd):
+def outcomes(url):
+    """Lets a user report two messages as spam, and one as ham."""
     s = Server()
     with open(s.path("password"), "w") as f:
         f.write("teacher\n")
     s.extra = ('rspamd: {url: "%s", password-file: "%s"}\naccounts: {folders: [Junk]}\n'
-               % (rspamd, s.path("password")))
+               % (url, s.path("password")))
     s.start()
-
-    def outcomes():
-        wait_until(lambda: s.admin.metrics()["tidemark_spam_learn_queue"] == 0)
-        return {name.partition("{")[2][:-1]: value for name, value in s.admin.metrics().items()
-                if name.startswith("tidemark_spam_learn_total") and value}
     try:
         s.admin.add("joe", "pw")
         c = imapc.Client(s.host, s.ports["imap"])
@@ -100,11 +115,29 @@ def test_rspamd_learns_from_users(rspamd):
         c.okay("MOVE 1:2 Junk")
         c.select("Junk")
         c.okay("MOVE 1 INBOX")
-        assert outcomes() == {'class="spam",outcome="learned"': 1,
-                              'class="spam",outcome="ignored"': 1,
-                              'class="ham",outcome="learned"': 1}, s.log_tail()
-        learned = {f["symbol"]: f["revision"] for f in request(rspamd + "/stat")["statfiles"]}
-        assert learned == {"BAYES_SPAM": 1, "BAYES_HAM": 1}
+        wait_until(lambda: s.admin.metrics()["tidemark_spam_learn_queue"] == 0)
+        found = {name.partition("{")[2][:-1]: value for name, value in s.admin.metrics().items()
+                 if name.startswith("tidemark_spam_learn_total") and value}
+        print(s.log_tail())
         assert s.stop() == 0
+        return found
     finally:
         s.remove()
+
+
+def test_rspamd_learns_from_users_while_redis_runs(tmp_path):
+    (port,) = free_ports(1)
+    (tmp_path / "c").write_text("data: /d\n")
+    with rspamd(replaced(printed("rspamd", "--bayes", "--config", str(tmp_path / "c")),
+                         (":6379", ":%d" % port))) as url:
+        with redis(port):
+            assert outcomes(url) == {'class="spam",outcome="learned"': 1,
+                                     'class="spam",outcome="ignored"': 1,
+                                     'class="ham",outcome="learned"': 1}
+            assert request(url + "/stat")["learned"] == 2
+        assert outcomes(url).get('class="ham",outcome="failed"') == 1
+
+
+def test_learning_fails_with_the_stock_configuration():
+    with rspamd("") as url:
+        assert outcomes(url).get('class="ham",outcome="failed"') == 1

@@ -311,7 +311,7 @@ def test_a_redirect_is_never_signed(site):
 def test_nothing_is_signed_for_a_blocked_account(site):
     name = site.with_script("blocked", 'vacation "Away.";')
     site.admin.add(MASTER, "pw")
-    site.admin.checked("PUT", "/accounts/%s/block" % name, {"reason": "Stolen"})
+    site.admin.checked("PUT", "/accounts/%s/access" % name, {"blocked": "Stolen"})
     site.receive(name)
     assert site.signed_by(site.mta.sent()) is None
     assert "id" in Sender(site.jmap, name + "*" + MASTER).send(message("$me"))

@@ -114,7 +114,8 @@ static char *shared_spf(const struct config_strings *networks, const char *const
 
 /* A bounce has no sender, so SPF checks the MTA's own name. A domain that takes the DMARC reports
  * of others must consent (RFC 7489, section 7.1). */
-static json_t *operator_records(const struct config *c, const char *domain, const char *const *mx_hosts)
+static json_t *operator_records(const struct config *c, const char *domain,
+				const char *const *mx_hosts)
 {
 	const char *spf = c->sending.spf_name, *reports = c->sending.dmarc_reports;
 	json_t *records = json_array();

@@ -167,7 +167,7 @@ function dnsCard(domain) {
         .join('');
       return [
         warning &&
-          h('div.inset', notice('warn', 'These records are not ready to publish', h('p', warning))),
+          h('div.inset', notice('warn', 'These records need attention', h('p', warning))),
         table(
           [
             ['Name', record => h('code', record.name)],

@@ -24,7 +24,7 @@ struct jmap_offer {
 	uint64_t upload_max_bytes;
 	const char *sieve_extensions; /* with JMAP_SIEVE, as is the next */
 	unsigned sieve_redirects_max;
-	const struct auth *auth;      /* with JMAP_WEB_PUSH, as is the next; see vapid.h */
+	const struct auth *auth; /* with JMAP_WEB_PUSH, as is the next; see vapid.h */
 	uint32_t push_key_version;
 };
 

@@ -2,7 +2,6 @@
 
 #include "server/jmap/call/few.h"
 #include "server/jmap/script/script_check.h"
-#include "server/sieve/sieve_limits.h"
 
 #include <glib.h>
 

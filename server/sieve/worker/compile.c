@@ -145,7 +145,8 @@ static int count_redirects(struct redirect_count *r, const struct sieve_ast_node
 	for (; c != NULL && count != STOPPED; c = c->next) {
 		if (strcasecmp(c->identifier, "stop") == 0)
 			return STOPPED;
-		if (strcasecmp(c->identifier, "redirect") == 0 && ++count > r->limit && r->line == 0)
+		if (strcasecmp(c->identifier, "redirect") == 0 && ++count > r->limit &&
+		    r->line == 0)
 			r->line = c->source_line;
 		if (strncasecmp(c->identifier, "els", 3) != 0)
 			before = count;
@@ -162,9 +163,10 @@ static void warn_of_redirects(const struct look *l, const struct sieve_ast_node 
 
 	(void)count_redirects(&r, root, 0);
 	if (r.line != 0)
-		sieve_warning(l->errors, sieve_error_script_location(l->script, r.line),
-			      "a message that reaches more than %u redirects is not redirected at all",
-			      max);
+		sieve_warning(
+			l->errors, sieve_error_script_location(l->script, r.line),
+			"a message that reaches more than %u redirects is not redirected at all",
+			max);
 }
 
 /* ---- from one to the other ---- */
@@ -185,8 +187,9 @@ static struct sieve_binary *generate(struct sieve_ast *ast, enum sieve_compile_f
 	return b;
 }
 
-struct sieve_binary *compile(struct sieve_instance *sieve, const Tm__SieveScript *s, unsigned redirects_max,
-			     enum sieve_compile_flags more, struct sieve_error_handler *errors)
+struct sieve_binary *compile(struct sieve_instance *sieve, const Tm__SieveScript *s,
+			     unsigned redirects_max, enum sieve_compile_flags more,
+			     struct sieve_error_handler *errors)
 {
 	enum sieve_compile_flags flags = (s->global ? 0 : SIEVE_COMPILE_FLAG_NOGLOBAL) | more;
 	struct sieve_script *script = open_script(sieve, s);

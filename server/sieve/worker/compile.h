@@ -18,7 +18,8 @@ struct sieve_instance;
 
 /* The caller closes it. NULL: it has errors, which `errors` got. With SIEVE_COMPILE_FLAG_UPLOADED
  * what it includes may come later, and it gets a warning if it can exceed `redirects_max`. */
-struct sieve_binary *compile(struct sieve_instance *sieve, const Tm__SieveScript *s, unsigned redirects_max,
-			     enum sieve_compile_flags more, struct sieve_error_handler *errors);
+struct sieve_binary *compile(struct sieve_instance *sieve, const Tm__SieveScript *s,
+			     unsigned redirects_max, enum sieve_compile_flags more,
+			     struct sieve_error_handler *errors);
 
 #endif

@@ -50,6 +50,12 @@ SIGNING = """\
 sign_condition = "return function(task) return task:cache_get('tidemark_key') end";
 """
 
+BAYES = """\
+# /etc/rspamd/local.d/classifier-bayes.conf: the statistics need Redis. The same line in redis.conf
+# would also enable greylisting.
+servers = "127.0.0.1:6379";
+"""
+
 RULE = """\
 -- /etc/rspamd/rspamd.local.lua for Tidemark.
 local tidemark = {

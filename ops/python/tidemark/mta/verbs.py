@@ -32,9 +32,11 @@ def print_exim(given: Given) -> None:
 
 def print_rspamd(given: Given) -> None:
     settings = Settings(given.config)
-    if given.lua and given.global_options:
-        raise Usage("specify either --lua or --options")
-    if given.lua:
+    if given.lua + given.global_options + given.bayes > 1:
+        raise Usage("specify only one of --lua, --options and --bayes")
+    if given.bayes:
+        sys.stdout.write(stack.BAYES)
+    elif given.lua:
         sys.stdout.write(stack.rspamd_rule(settings, services_of(settings, given.host)))
     else:
         sys.stdout.write(stack.rspamd_options(settings) if given.global_options else stack.SIGNING)

@@ -13,6 +13,7 @@ COMMAND = Command(
               Option("--sni", "", "Add the certificates of the domains."))),
      Verb("rspamd", "print rspamd's local.d/dkim_signing.conf", "mta.verbs:print_rspamd",
           options=(Option("--lua", "", "Print rspamd.local.lua instead."),
+                   Option("--bayes", "", "Print local.d/classifier-bayes.conf instead."),
                    Option("--options", "", "Print the settings for local.d/options.inc instead.",
                           dest="global_options"))),
      Verb("postsrsd", "print /etc/default/postsrsd", "mta.verbs:print_postsrsd",
