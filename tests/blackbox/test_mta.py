@@ -159,8 +159,8 @@ def test_a_temporary_failure_closes_the_connection():
     ("forged", "joe/ann@shop.example", "OK shop.example"), ("forged", "joe/x@example.org", MISSING),
     ("forged", "ann@shop.example/x@example.org", "OK example.org"), ("forged", "joe/x", MISSING),
     ("forged", "", "PERM the key has no valid login"),
-    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, senders, hosted, "
-     "authors or forged")])
+    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, senders, "
+     "hosted, authors or forged")])
 def test_lookups(lookup, table, key, answer):
     assert lookup.get(table, key) == answer
 
@@ -316,7 +316,8 @@ def test_dns_records(generated):
         "_jmap._tcp.@ IN SRV 0 1 443 mail.example.org.",
         "_submissions._tcp.@ IN SRV 0 1 465 mail.example.org.",
         "_submission._tcp.@ IN SRV 1 1 587 mail.example.org.",
-        "autoconfig.@ IN CNAME mail.example.org.", "; The operator publishes these once for all domains:",
+        "autoconfig.@ IN CNAME mail.example.org.",
+        "; The operator publishes these once for all domains:",
         'mail.example.org. IN TXT "v=spf1 a ~all"']
 
 

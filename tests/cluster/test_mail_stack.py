@@ -14,7 +14,7 @@ from lib.domain_keys import dkim_key, presented, selectors, signing_selector, up
 from lib.jmap_sender import Sender
 from lib.mail_stack import NameServer, Stack, make_key_directory
 from lib.managesievec import Sieve
-from lib.mtac import SERVICES, add_alias, add_domain, mta_section, tidemark
+from lib.mtac import SERVICES, add_alias, add_domain, edit_config, mta_section, tidemark
 from lib.mtas import STRANGER, contents
 from lib.ports import free_ports
 from lib.waiting import wait_until
@@ -47,14 +47,14 @@ class Site:
                                           ports={"jmap": self.cluster.port(1, "jmap")})
         for node in 1, 2, 3:
             self.enable(node)
+        edit_config(self.config(1), "auth: {", "auth: {master-users: [%s], " % MASTER)
         printed_from = os.path.join(self.folder, "tidemarkd.yaml")  # The relay's port is unknown.
         with open(printed_from, "w") as f:
             f.write(contents(self.config(1)) + SENDING % 25)
         self.mta = cleanup.enter_context(Stack(printed_from, self.keys(1), SRS, self.names))
         self.sieve, = free_ports(1)
         self.reconfigure(1, SENDING % self.mta.smtp + 'sieve: {enabled: true, max-redirects: 6}\n'
-                         'managesieve: {listen: "127.0.0.1:%d"}\n'
-                         'auth: {master-users: [%s]}\n' % (self.sieve, MASTER))
+                         'managesieve: {listen: "127.0.0.1:%d"}\n' % self.sieve)
         self.cluster.wait_healthy()
         wait_until(lambda: len(self.mx_hosts()) == 3)  # The shared SPF record is published once.
         for domain in "a.example", "b.example", "bank.example", SRS:
