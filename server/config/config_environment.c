@@ -4,6 +4,7 @@
  * which the tools use, as does Kubernetes for the addresses of a service called tidemark. */
 #include "server/config/config_private.h"
 
+#include <errno.h>
 #include <glib.h>
 #include <unistd.h>
 
@@ -38,8 +39,95 @@ static bool is_misspelling(const char *variable, const char *name)
 	return difference(variable, name) <= (strlen(name + strlen(PREFIX)) < 8 ? 1U : 2U);
 }
 
-/* `names` has the variable of each option. The message omits the value, which may be a secret. */
-static void read_variable(struct config_reader *r, const char *const *names, const char *value)
+/* Returns the last # that looks like the start of a comment, or NULL. In a list of words, "a# b"
+ * would also turn the comment into values. */
+static const char *last_comment(const struct option *o, const char *text)
+{
+	bool has_words = o->type == OPTION_STRINGS && !o->has_blanks;
+	const char *found = NULL;
+	bool follows_space = has_words;
+
+	for (const char *p = text; *p != '\0'; p = g_utf8_next_char(p)) {
+		if (*p == '#' && (follows_space || (has_words && g_ascii_isspace(p[1]))))
+			found = p;
+		follows_space = g_unichar_isspace(g_utf8_get_char(p));
+	}
+	return found;
+}
+
+/* YAML has comments and quotes of its own (config_read_variable()). */
+static bool is_yaml(const struct option *o, const char *value)
+{
+	return o->type == OPTION_STORES || o->type == OPTION_CERTIFICATES ||
+	       (o->type != OPTION_STRING && value[0] == '[' && g_str_has_suffix(value, "]"));
+}
+
+static bool is_prose(const struct option *o)
+{
+	return o->offset == offsetof(struct config, about.comment) ||
+	       (o->type == OPTION_STRING && g_str_has_prefix(o->path, "quota-warnings."));
+}
+
+static bool takes_paths(const struct option *o)
+{
+	const char *sample = o->prefix != NULL ? o->prefix : o->example;
+
+	return sample != NULL && sample[0] == '/';
+}
+
+/* Checks the path only up to its last component with a #, because the server may create the rest.
+ * A user who cannot see the path, as with --print-config, gets the benefit of the doubt. */
+static bool commented_path_exists(const struct option *o, struct span text)
+{
+	char *path = g_strndup(text.at, text.bytes);
+	const char *comment = last_comment(o, path);
+	bool exists = comment == NULL && path[0] != '#';
+
+	if (comment != NULL) {
+		path[(size_t)(comment - path) + strcspn(comment, "/")] = '\0';
+		exists = access(path, F_OK) == 0 || errno == EACCES;
+	}
+	g_free(path);
+	return exists;
+}
+
+static bool commented_paths_exist(const struct option *o, const char *value)
+{
+	struct span rest = span_str(value);
+	bool exist = true;
+
+	if (o->type == OPTION_STRING)
+		return commented_path_exists(o, rest);
+	while (exist && rest.bytes != 0)
+		exist = commented_path_exists(o, option_next_value(o, &rest, false));
+	return exist;
+}
+
+/* Podman, `docker run` and systemd pass a comment in an env file on as a part of the value. It is
+ * never removed, because it may be the name of the directory that already has the mail. */
+static void read_option(struct config_reader *r, const struct option *o, const char *raw,
+			const char *value)
+{
+	yaml_mark_t at = { .index = MARK_OF_VARIABLE, .line = option_index(o) };
+
+	if (!g_utf8_validate(raw, -1, NULL) || is_yaml(o, value) || last_comment(o, raw) == NULL) {
+		config_read_variable(r, o, value);
+	} else if (is_prose(o) || (takes_paths(o) && commented_paths_exist(o, value))) {
+		config_tell_doubt(r, at, o, span_str(value),
+				  "is used as it is, including the # and what follows it");
+		config_read_variable(r, o, value);
+	} else {
+		r->seen[at.line] = at;
+		config_tell(r, at, o->path,
+			    "contains a comment with #, which would become part of the value; "
+			    "put the comment on a line of its own");
+	}
+}
+
+/* `names` has the variable of each option, and `raw` is the value with its spaces and quotes. The
+ * message omits the value, which may be a secret. */
+static void read_variable(struct config_reader *r, const char *const *names, const char *raw,
+			  const char *value)
 {
 	size_t nearest = 0;
 
@@ -50,7 +138,7 @@ static void read_variable(struct config_reader *r, const char *const *names, con
 	}
 	for (size_t i = 0; i < option_count(); i++) {
 		if (strcmp(names[i], r->variable) == 0) {
-			config_read_variable(r, option_row(i), value);
+			read_option(r, option_row(i), raw, value);
 			return;
 		}
 		if (difference(r->variable, names[i]) < difference(r->variable, names[nearest]))
@@ -106,7 +194,7 @@ void config_read_environment(struct config_reader *r)
 			arena_strdup(&r->c->arena, span_of(*entry, (size_t)(equals - *entry)));
 		char *value = arena_strdup(&r->c->arena, span_str(equals + 1));
 
-		read_variable(r, names, unquote(g_strstrip(value)));
+		read_variable(r, names, equals + 1, unquote(g_strstrip(value)));
 	}
 	r->variable = NULL;
 }

@@ -51,6 +51,32 @@ def test_quotes_around_a_whole_value_are_removed(given, value):
     assert values(run({"ABOUT_COMMENT": given}))["about.comment"] == value
 
 
+@pytest.mark.parametrize("variable, value", [
+    *(("AUTH_MASTER_USERS", value) for value in (
+        "helpdesk   # not for ida", "helpdesk\t#not for ida", "helpdesk# not for ida",
+        "  # not for ida", "#not for ida", '"helpdesk" # ida', "[helpdesk] # ida",
+        "helpdesk\u00a0#not for ida")),
+    ("HOSTNAME", "mail.example.org # ida"), ("MTA_NETWORKS", "postfix # ida"),
+    ("LIMITS_TRUSTED", "10.0.0.0/8 # 192.0.2.1"), ("ACCOUNTS_FOLDERS", "Sent,Trash # ida"),
+    ("DATA", "/missing # ida"), ("DATA", " # ida"), ("SIEVE_BEFORE", "/a.sieve # see /ida")])
+def test_a_comment_does_not_become_a_value(variable, value):
+    done = run({variable: value})
+    assert done.returncode == 1 and "ida" not in done.stdout + done.stderr
+    assert re.search("TIDEMARKD_%s: .*contains a comment" % variable, done.stderr)
+
+
+def test_a_value_with_a_number_sign_keeps_working(tmp_path):
+    data = tmp_path / "mail # our disk"
+    data.mkdir()
+    variables = {"DATA": data, "INSTALLATION_RECORD": tmp_path / "a#b",
+                 "AUTH_MASTER_USERS": "a#b c", "ACCOUNTS_FOLDERS": "['Project #1']"}
+    done = run(variables, "--check")
+    assert done.returncode == 0
+    assert re.findall(r"TIDEMARKD_(\w+): .*including the #", done.stderr) == ["DATA"]
+    found = values(run({**variables, "DATA": data / "new"}))
+    assert found["data"] == str(data / "new") and "Project #1" in found["accounts.folders"]
+
+
 @pytest.mark.parametrize("variables, message", [
     ({"LOG_LEVL": "x"}, "LOG_LEVL: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
     ({"log_level": "x"}, "log_level: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
