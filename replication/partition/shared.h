@@ -166,10 +166,10 @@ struct node {
 	_Atomic unsigned standby_rows;               /* replicas that know of a standby */
 	_Atomic uint64_t standby_points;             /* that it was seen to reach (main_site.c) */
 	_Atomic bool is_standby_connected;           /* likewise */
-	_Atomic bool disk_failure_told;
-	_Atomic bool is_setting_aside; /* R22: a partition is being copied */
 	_Atomic uint64_t standby_warned_ms;          /* that the log's budget has failed it */
 	_Atomic uint64_t replica_warned_ms;          /* the same for an absent replica */
+	_Atomic bool disk_failure_told;
+	_Atomic bool is_setting_aside; /* R22: a partition is being copied */
 	_Atomic bool is_closing;       /* that copy is to be given up */
 	struct {
 		_Atomic unsigned round; /* of asking the loops */
