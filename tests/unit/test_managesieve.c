@@ -82,6 +82,12 @@ const char *sieve_extensions(const struct sieve *s)
 	return "fileinto vacation";
 }
 
+unsigned sieve_redirects_max(const struct sieve *s)
+{
+	(void)s;
+	return 4;
+}
+
 /* ---- the client ---- */
 
 static void turn(void)
