@@ -373,6 +373,7 @@ enable_testing()
 pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
 set(LIBS_test_cpus tm_storage_base)
+set(LIBS_test_bulk_index tm_storage_log)
 set(LIBS_test_chunk_record tm_storage_bodies)
 set(LIBS_test_pack_format tm_storage_pack)
 set(LIBS_test_s3_lifecycle tm_storage_objects)

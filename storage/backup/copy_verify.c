@@ -23,7 +23,6 @@ struct verifier {
 	GHashTable *lost;       /* the ids of bodies that their packs have lost */
 	bool doubts_state;      /* CV1 has failed */
 	bool doubts_places;     /* some could not be read */
-	struct body_rows rows;  /* of the partition whose places are being verified */
 };
 
 static struct copy_file *file_at(const struct verifier *s, size_t i)
@@ -171,11 +170,11 @@ static void blame_file(struct verifier *s, uint32_t number)
 }
 
 /* A repair may have put an intact chunk into state/, which hides the place. */
-static bool is_lost_with_place(const struct verifier *s, struct span key)
+static bool is_lost_with_place(const struct body_rows *rows, struct span key)
 {
 	struct buf chunk = { 0 };
-	bool is_lost = body_inventory_needs(&s->rows, key) != 0 &&
-		       kv_get(s->rows.kv, NULL, KV_BODY, key, &chunk) != OK;
+	bool is_lost = body_inventory_needs(rows, key) != 0 &&
+		       kv_get(rows->kv, NULL, KV_BODY, key, &chunk) != OK;
 
 	buf_free(&chunk);
 	return is_lost;
@@ -186,7 +185,8 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 {
 	struct verifier *s = data;
 	const struct copy_file *file = bulk_file_of(s, place->file);
-	struct bulk *bulk = s->v->copy->bulk;
+	const struct copy_store *copy = s->v->copy;
+	struct bulk *bulk = copy->bulk;
 	struct key_parts parts;
 	int rc = bulk_holds(bulk, place) ? OK : ERR_CORRUPT;
 
@@ -196,12 +196,15 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 			     : ERR_CLOSED;
 	if (rc == OK || is_fatal(rc))
 		return rc;
-	if (!key_get(key, &parts))
+	if (!key_get(key, &parts) || parts.p.partition.v >= store_partitions(copy->store))
 		return ERR_CORRUPT;
+	const struct body_rows rows = { copy->state, NULL,
+					store_pgen(copy->store, parts.p.partition) };
+
 	/* A later backup may need this snapshot, and would not verify its files again. */
-	if (parts.p.generation != s->rows.p.generation && file != NULL)
+	if (parts.p.generation != rows.p.generation && file != NULL)
 		blame_file(s, place->file);
-	if (parts.p.generation != s->rows.p.generation || !is_lost_with_place(s, key))
+	if (parts.p.generation != rows.p.generation || !is_lost_with_place(&rows, key))
 		return OK;
 	g_hash_table_add(s->suspects, g_memdup2(&parts.guid, sizeof(parts.guid)));
 	if (!bulk_place_is_lost(place))
@@ -209,14 +212,13 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 	return OK;
 }
 
-static int verify_chunks(struct verifier *s)
+/* Damage in one partition does not hide the others. */
+static int verify_all_chunks(struct verifier *s)
 {
 	const struct copy_store *copy = s->v->copy;
 
 	for (partition_id p = { 0 }; p.v < store_partitions(copy->store); p.v++) {
 		struct key lo, hi;
-
-		s->rows = (struct body_rows){ copy->state, NULL, store_pgen(copy->store, p) };
 		const struct pgen first = { p, 0 }, after = { { (uint16_t)(p.v + 1) }, 0 };
 		int rc = kv_bulk_places(
 			copy->state,
@@ -227,6 +229,20 @@ static int verify_chunks(struct verifier *s)
 			return rc;
 		s->doubts_places = s->doubts_places || rc != OK;
 	}
+	return OK;
+}
+
+static int verify_chunks(struct verifier *s)
+{
+	int rc = s->v->reads_all || s->doubts_state
+			 ? ERR_CORRUPT
+			 : kv_bulk_doubtful_places(s->v->copy->state, s->bulk_files, verify_chunk,
+						   s);
+
+	if (rc < 0 && !is_fatal(rc))
+		rc = verify_all_chunks(s);
+	if (rc < 0)
+		return rc;
 	for (guint i = 0; !s->doubts_places && i < s->v->files->len; i++)
 		if (file_at(s, i)->verdict == COPY_UNVERIFIED)
 			file_at(s, i)->verdict = COPY_INTACT;

@@ -39,6 +39,7 @@ const char *const mistake_names[] = {
 	"bodies-readers-ignored",   /* BU2 */
 	"bodies-move-unchecked",    /* BM2: a deleted chunk gets a place */
 	"bodies-missed-in-transit", /* a lookup overlaps with the conversion */
+	"bodies-not-indexed",       /* BI1: the places of an older release get no references */
 	"bodies-not-adopted",       /* a file is removed that an old copy of state/ needs */
 
 	/* The packer's (tests/sim/sim_cold.c). */

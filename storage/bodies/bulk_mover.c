@@ -73,24 +73,16 @@ static int is_at_origin(struct kv_bulk *k, struct span key, const struct chunk_o
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static void put_place(struct kv_batch *batch, struct span key, const struct bulk_place *p)
-{
-	uint8_t value[BULK_PLACE_BYTES];
-
-	bulk_place_put(value, p);
-	kv_batch_put(batch, KV_PLACES, key, span_of(value, sizeof(value)));
-}
-
-static int put_move(struct kv_bulk *k, struct kv_batch *batch, const struct move *move)
+static int put_move(struct kv_bulk *k, struct place_batch *batch, const struct move *move)
 {
 	int rc = is_at_origin(k, key_of(move), &move->from, move->to.sum);
 
 	if (rc <= 0)
 		return rc;
-	put_place(batch, key_of(move), &move->to);
+	place_batch_put(batch, key_of(move), &move->to);
 	if (move->from.kind == ORIGIN_ROW) {
-		kv_batch_delete(batch, KV_BODY, key_of(move));
-		bulk_convert_unmark(batch, key_of(move));
+		kv_batch_delete(batch->rows, KV_BODY, key_of(move));
+		bulk_convert_unmark(batch->rows, key_of(move));
 	}
 	if (move->from.kind == ORIGIN_NOWHERE && k->on_put != NULL)
 		k->on_put(k->put_data, key_of(move));
@@ -99,22 +91,24 @@ static int put_move(struct kv_bulk *k, struct kv_batch *batch, const struct move
 
 static int write_moves(struct kv_bulk *k, const struct move *moves, size_t count)
 {
-	struct kv_batch *batch = kv_batch_new(k->state);
+	struct place_batch batch = { .rows = kv_batch_new(k->state) };
 	bool takes_rows = false;
 	int rc = OK;
 
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
 	pthread_rwlock_wrlock(&k->moving);
 	for (size_t i = 0; rc == OK && i < count; i++) {
-		rc = put_move(k, batch, &moves[i]);
+		rc = put_move(k, &batch, &moves[i]);
 		takes_rows = takes_rows || moves[i].from.kind == ORIGIN_ROW;
 	}
+	place_batch_add_garbage(&batch);
 	atomic_fetch_add(&k->row_moves, takes_rows);
 	if (rc == OK)
-		rc = kv_write(k->state, batch, false);
+		rc = kv_write(k->state, batch.rows, false);
 	atomic_fetch_add(&k->row_moves, takes_rows);
 	pthread_rwlock_unlock(&k->moving);
-	kv_batch_free(&batch);
+	bulk_sweep_note_places(k->sweep);
+	place_batch_free(&batch);
 	return noted(k, rc);
 }
 
@@ -140,19 +134,20 @@ int bulk_move_into_row(struct kv *kv, struct span key, const struct bulk_place *
 		       struct span chunk)
 {
 	struct kv_bulk *k = bulk_of(kv);
-	struct kv_batch *batch = kv_batch_new(k->state);
+	struct place_batch batch = { .rows = kv_batch_new(k->state) };
 
-	kv_batch_put(batch, KV_BODY, key, chunk);
-	kv_batch_delete(batch, KV_PLACES, key);
-	(void)bulk_convert_mark(batch, key, chunk.bytes);
+	kv_batch_put(batch.rows, KV_BODY, key, chunk);
+	place_batch_delete(&batch, key);
+	(void)bulk_convert_mark(batch.rows, key, chunk.bytes);
 	pthread_rwlock_wrlock(&k->moving);
+	place_batch_add_garbage(&batch);
 	int rc = is_at_origin(k, key, &(struct chunk_origin){ ORIGIN_PLACE, *from }, 0);
 
 	if (rc > 0)
-		rc = kv_write(k->state, batch, false);
+		rc = kv_write(k->state, batch.rows, false);
 	pthread_rwlock_unlock(&k->moving);
 	atomic_store(&k->has_marks, true);
-	kv_batch_free(&batch);
+	place_batch_free(&batch);
 	return noted(k, rc);
 }
 

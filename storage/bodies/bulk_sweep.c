@@ -8,6 +8,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
 #include "storage/bodies/bulk_adopt.h"
+#include "storage/bodies/bulk_census.h"
 #include "storage/bodies/bulk_mover.h"
 #include "storage/bodies/kv_bulk_private.h"
 
@@ -28,6 +29,8 @@ enum {
 
 struct counted {
 	struct file_usage use;
+	bool is_counted;       /* the pass reads its places; otherwise `use` has estimates */
+	bool is_too_short;     /* for one of its places */
 	uint64_t proven;       /* the part of the live bytes that is certain to be in the file */
 	uint64_t gaps;         /* zeros between the proven chunks and the next page boundaries */
 	bool is_packed;        /* it is compressed, or an older release wrote it without gaps */
@@ -45,7 +48,7 @@ struct bulk_sweep {
 	struct kv_bulk *k;
 
 	/* Shared. */
-	_Atomic bool is_requested, hurries, expects_deletions, lacks_room;
+	_Atomic bool is_requested, has_new_places, hurries, expects_deletions, lacks_room;
 	_Atomic uint64_t deleted; /* since the last pass began: chunks, about */
 
 	pthread_mutex_t lock; /* protects the rest */
@@ -63,15 +66,15 @@ struct bulk_sweep {
 	struct counted *files; /* ascending */
 	size_t count;
 	bool passing;
-	struct buf next; /* the key to go on at */
+	enum census_scope scope;
+	struct bulk_census *census;
 	struct bulk_mover *mover;
-	uint64_t places;
+	uint64_t places;              /* that it has read */
 	bool lacks_chunks;            /* a place is lost, or outside of all files */
 	struct partition_set lacking; /* where that is so, or a chunk is unreadable */
 	uint64_t room;                /* for what is moved next */
 
 	/* A step. */
-	struct buf from;
 	unsigned seen;
 	size_t moved, verified; /* bytes */
 	struct buf value;
@@ -82,6 +85,7 @@ struct bulk_sweep *bulk_sweep_new(struct kv *kv)
 	struct bulk_sweep *s = mem_zalloc(1, sizeof(*s));
 
 	s->k = bulk_of(kv);
+	s->census = bulk_census_new(kv);
 	s->mover = bulk_mover_new(kv);
 	s->is_requested = true; /* what the last run knew is gone */
 	pthread_mutex_init(&s->lock, NULL);
@@ -102,8 +106,7 @@ void bulk_sweep_free(struct bulk_sweep **ret)
 	if (s == NULL)
 		return;
 	bulk_mover_free(&s->mover);
-	buf_free(&s->next);
-	buf_free(&s->from);
+	bulk_census_free(&s->census);
 	buf_free(&s->value);
 	free_counted_files(s);
 	pthread_mutex_destroy(&s->lock);
@@ -114,6 +117,11 @@ void bulk_sweep_free(struct bulk_sweep **ret)
 void bulk_sweep_hint(struct bulk_sweep *s)
 {
 	atomic_fetch_add_explicit(&s->deleted, 1, memory_order_relaxed);
+}
+
+void bulk_sweep_note_places(struct bulk_sweep *s)
+{
+	atomic_store(&s->has_new_places, true);
 }
 
 void bulk_sweep_request(struct bulk_sweep *s)
@@ -172,6 +180,16 @@ static struct counted *counted_of(const struct bulk_sweep *s, uint32_t file)
 			     : bsearch(&file, s->files, s->count, sizeof(*s->files), file_compare);
 }
 
+static bool is_erasing(const struct bulk_sweep *s)
+{
+	return s->last_erased_compressed != 0;
+}
+
+static bool is_indexed(const struct bulk_sweep *s)
+{
+	return atomic_load(&s->k->ledger.is_indexed);
+}
+
 /* A small disk can count as nearly full for months, with a fifth of it free. */
 static bool is_space_scarce(const struct bulk_sweep *s)
 {
@@ -179,13 +197,36 @@ static bool is_space_scarce(const struct bulk_sweep *s)
 	       bulk_free_bytes(s->k->bulk) < SCARCE_FILES * bulk_file_bytes(s->k->bulk);
 }
 
+static bool may_complete_index(const struct bulk_sweep *s)
+{
+	if (is_indexed(s) || is_erasing(s) || is_space_scarce(s))
+		return false;
+	struct bulk_totals t = bulk_totals(s->k->bulk);
+
+	return t.bytes > t.landing_bytes;
+}
+
+static enum census_scope scope_of_pass(const struct bulk_sweep *s)
+{
+	if (may_complete_index(s))
+		return CENSUS_INDEXING;
+	return is_indexed(s) && !is_erasing(s) ? CENSUS_SELECTED : CENSUS_ALL;
+}
+
 /* What the last pass found out of a file goes on to hold. */
-static void begin(struct bulk_sweep *s)
+static int begin(struct bulk_sweep *s)
 {
 	struct bulk_file *now;
 
 	atomic_store(&s->is_requested, false);
+	atomic_store(&s->has_new_places, false);
 	atomic_store(&s->deleted, 0);
+	s->steps = 0;
+	s->scope = scope_of_pass(s);
+	int rc = bulk_census_begin(s->census, s->scope);
+
+	if (rc < 0)
+		return rc;
 	size_t count = bulk_files(s->k->bulk, &now);
 	struct counted *files = mem_zalloc(count, sizeof(*files));
 
@@ -200,6 +241,9 @@ static void begin(struct bulk_sweep *s)
 			files[i].empty_since = before->kept.bytes > 0 ? 0 : before->empty_since;
 			files[i].trimmed_live = before->trimmed_live;
 		}
+		files[i].is_counted = bulk_census_add(s->census, &files[i].use,
+						      files[i].moves || files[i].empty_since != 0 ||
+							      files[i].trimmed_live > 0);
 	}
 	free(now);
 	free_counted_files(s);
@@ -207,11 +251,9 @@ static void begin(struct bulk_sweep *s)
 	s->count = count;
 	s->passing = true;
 	s->is_due = s->must_retry = s->lacks_chunks = false;
-	s->steps = 0;
 	s->places = 0;
 	memset(&s->lacking, 0, sizeof(s->lacking));
-	buf_reset(&s->next);
-	buf_put_span(&s->next, bulk_ledger_places().lo);
+	return OK;
 }
 
 static bool awaits_erasure(const struct bulk_sweep *s, const struct counted *c)
@@ -314,30 +356,31 @@ static bool is_step_full(const struct bulk_sweep *s)
 	       s->moved + s->verified >= TEST_BOUND("TIDEMARK_BULK_STEP_BYTES", STEP_BYTES);
 }
 
-static int look(void *data, struct span key, struct span value)
+static int look(void *data, struct span key, const struct bulk_place *p)
 {
 	struct bulk_sweep *s = data;
-	struct bulk_place p;
 
-	if (key.bytes < sizeof(uint16_t) || !bulk_place_get(value, &p))
+	if (key.bytes < sizeof(uint16_t))
 		return ERR_CORRUPT;
 	uint16_t partition = be16_get((const uint8_t *)key.at);
-	struct counted *c = counted_of(s, p.file);
-	int rc = c != NULL && c->moves ? move(s, c, key, &p) : 0;
+	struct counted *c = counted_of(s, p->file);
+	int rc = c != NULL && c->moves ? move(s, c, key, p) : 0;
 
 	if (rc < 0)
 		return rc;
 	if (c != NULL && rc == 0) {
+		assert(c->is_counted);
 		c->use.partition = partition;
 		if (c->trimmed_live > 0)
 			partition_set_add(&s->lacking, partition);
-		count_live(s, c, &p);
+		count_live(s, c, p);
 	}
-	if ((c == NULL || bulk_place_end(&p) > c->use.file.bytes) && !bulk_holds(s->k->bulk, &p)) {
+	if (c != NULL && bulk_place_end(p) > c->use.file.bytes)
+		c->is_too_short = true;
+	if ((c == NULL || c->is_too_short) && !bulk_holds(s->k->bulk, p)) {
 		s->lacks_chunks = true;
 		partition_set_add(&s->lacking, partition);
 	}
-	kv_key_above(&s->next, key);
 	s->seen++;
 	s->places++;
 	return is_step_full(s);
@@ -352,11 +395,6 @@ static bool has_nothing_to_erase(const struct bulk_sweep *s, const struct counte
 		return true;
 	return c->proven + (c->is_packed ? 0 : c->gaps) >= c->use.file.bytes &&
 	       c->use.live_bytes > 0;
-}
-
-static bool is_erasing(const struct bulk_sweep *s)
-{
-	return s->last_erased_compressed != 0;
 }
 
 static void choose_files(struct bulk_sweep *s)
@@ -412,6 +450,7 @@ static void judge(struct bulk_sweep *s, struct counted *c)
 /* A file also counts as empty if only unreadable chunks are left in it. */
 static bool is_empty(const struct counted *c)
 {
+	assert(c->is_counted || c->use.live_bytes > 0); /* BI3 */
 	return c->use.file.settled && (c->use.live_bytes == 0 || c->kept.bytes > 0) &&
 	       c->error == OK && c->empty_since == 0;
 }
@@ -427,6 +466,22 @@ static uint64_t room_for_moves(const struct bulk_sweep *s)
 	return room;
 }
 
+/* Returns true if the counts should be flushed. */
+static bool record_counts(struct bulk_sweep *s)
+{
+	for (size_t i = 0; i < s->count; i++) {
+		const struct counted *c = &s->files[i];
+
+		if (c->is_counted && c->use.file.settled && !c->is_too_short) /* BI2 */
+			bulk_census_record(s->census, &c->use);
+	}
+	bool has_written = bulk_census_end(s->census, s->epoch);
+
+	if (s->scope != CENSUS_INDEXING && may_complete_index(s))
+		bulk_sweep_request(s);
+	return has_written && !atomic_load(&s->hurries);
+}
+
 static int end(struct bulk_sweep *s)
 {
 	bool some_empty = false;
@@ -434,6 +489,8 @@ static int end(struct bulk_sweep *s)
 
 	if (rc < 0)
 		return rc;
+	bool has_counts = record_counts(s);
+
 	s->passing = false;
 	s->room = room_for_moves(s);
 	atomic_store(&s->lacks_room, false);
@@ -444,7 +501,7 @@ static int end(struct bulk_sweep *s)
 		s->must_retry = s->must_retry || s->files[i].error == ERR_NO_MEMORY;
 	}
 	s->empties_landing = s->empties_landing && (s->is_due || s->must_retry);
-	if (some_empty && !mistake_active("bodies-removed-unflushed"))
+	if ((some_empty || has_counts) && !mistake_active("bodies-removed-unflushed"))
 		rc = kv_flush_since(s->k->state, s->epoch); /* BU2 */
 	for (size_t i = 0; some_empty && rc == OK && i < s->count; i++)
 		if (is_empty(&s->files[i]))
@@ -532,7 +589,7 @@ static bool has_newly_settled_file(const struct bulk_sweep *s)
 static bool is_pass_due(struct bulk_sweep *s)
 {
 	uint64_t deleted = atomic_load(&s->deleted);
-	bool has_changed = deleted > s->places / BULK_SWEEP_PART;
+	bool has_changed = deleted > (is_indexed(s) ? s->count : s->places) / BULK_SWEEP_PART;
 
 	if (s->is_due || has_newly_settled_file(s))
 		return true;
@@ -541,7 +598,8 @@ static bool is_pass_due(struct bulk_sweep *s)
 	return atomic_load(&s->is_requested) || (has_changed && deleted > MANY_CHUNKS) ||
 	       (atomic_load(&s->hurries) && (deleted > 0 || s->must_retry)) ||
 	       (s->steps >= TEST_BOUND("TIDEMARK_SWEEP_STEPS", STEPS_BETWEEN) &&
-		(has_changed || s->must_retry));
+		(has_changed || s->must_retry || may_complete_index(s) ||
+		 (is_indexed(s) && atomic_load(&s->has_new_places))));
 }
 
 static int take_step(struct bulk_sweep *s)
@@ -562,14 +620,12 @@ static int take_step(struct bulk_sweep *s)
 		remove_empty(s);
 		if (!is_pass_due(s))
 			return OK;
-		begin(s);
 	}
-	buf_reset(&s->from);
-	buf_put_span(&s->from, buf_span(&s->next));
-	int rc = state->ops->iterate(
-		state, NULL, KV_PLACES,
-		(struct kv_range){ buf_span(&s->from), bulk_ledger_places().hi }, look, s);
-	if (rc == OK && !is_step_full(s))
+	int rc = s->passing ? OK : begin(s);
+
+	if (rc == OK)
+		rc = bulk_census_step(s->census, look, s);
+	if (rc == OK)
 		rc = end(s);
 	if (rc < 0) {
 		give_up_pass(s);
@@ -577,7 +633,7 @@ static int take_step(struct bulk_sweep *s)
 	} else if (!s->passing) {
 		remove_empty(s);
 	}
-	return noted(s->k, rc);
+	return noted(s->k, MIN(rc, OK));
 }
 
 int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes)

@@ -1,12 +1,13 @@
 /* bulk_sweep.h: compresses the landing files of bulk/, and frees the space of deleted chunks.
  *
- * Bodies are deleted as rows of state/, so a *pass* over the remaining places shows how much of
- * each file is still in use. bulk_choice.h then chooses the files to empty, and the next pass moves
- * their chunks into new compressed files, or into state/ while those are not allowed. An empty file
- * is removed when the moves are on the disk (BU2).
+ * Bodies are deleted as rows of state/, so a *pass* finds out how much of each file is still in
+ * use. bulk_choice.h then chooses the files to empty, and the next pass moves their chunks into new
+ * compressed files, or into state/ while those are not allowed. An empty file is removed when the
+ * moves are on the disk (BU2).
  *
- * A pass reads all places, so it starts only when 1/BULK_SWEEP_PART of the chunks has changed, or
- * on request. Its cost thus follows the changes.
+ * A pass lists all files, but reads the places only of those that are new, move or may be empty
+ * (bulk_census.h). Only an erasure reads all places. Deletions start a pass when they amount to
+ * 1/BULK_SWEEP_PART of what a pass has to read.
  *
  * A chunk that cannot be read keeps its place and its damaged bytes, and the rest of its file is
  * cut out. Nothing is deleted while state/ has unresolved damage.
@@ -55,6 +56,8 @@ struct bulk_sweep *bulk_sweep_new(struct kv *kv);
 void bulk_sweep_free(struct bulk_sweep **s); /* accepts NULL, leaves NULL */
 /* Records that a chunk was deleted. */
 void bulk_sweep_hint(struct bulk_sweep *s);
+/* Records that a file has got places. */
+void bulk_sweep_note_places(struct bulk_sweep *s);
 /* Makes the next pass begin soon. */
 void bulk_sweep_request(struct bulk_sweep *s);
 /* While many more deletions are expected, only files that are nearly empty are emptied, because the

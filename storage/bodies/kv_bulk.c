@@ -373,20 +373,22 @@ static struct kv_batch *batch_new(struct kv *kv)
 	struct bulk_batch *b = mem_zalloc(1, sizeof(*b));
 
 	b->head.kv = kv;
-	b->state = bulk_of(kv)->state->ops->batch_new(bulk_of(kv)->state);
+	b->state.rows = kv_batch_new(bulk_of(kv)->state);
 	return &b->head;
 }
 
 static void batch_free(struct kv_batch *b)
 {
-	batch_of(b)->state->kv->ops->batch_free(batch_of(b)->state);
+	place_batch_free(&batch_of(b)->state);
 	free(b);
 }
 
-static void batch_clear(struct kv_batch *b)
+static void batch_clear(struct kv_batch *batch)
 {
-	batch_of(b)->has_bodies = batch_of(b)->has_marks = batch_of(b)->has_ranges = false;
-	batch_of(b)->state->kv->ops->batch_clear(batch_of(b)->state);
+	struct bulk_batch *b = batch_of(batch);
+
+	b->has_bodies = b->has_places = b->has_marks = b->has_ranges = false;
+	place_batch_clear(&b->state);
 }
 
 void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
@@ -395,68 +397,82 @@ void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), 
 	bulk_of(kv)->put_data = data;
 }
 
-static void batch_put(struct kv_batch *b, enum kv_family f, struct span key, struct span head,
-		      struct span tail)
+static void note_put(struct kv_batch *b, struct span key)
 {
 	const struct kv_bulk *k = bulk_of(b->kv);
 
-	batch_of(b)->state->kv->ops->batch_put(batch_of(b)->state, f, key, head, tail);
-	if (f != KV_BODY && f != KV_PLACES)
-		return;
 	batch_of(b)->has_bodies = true;
-	if (f == KV_BODY && bulk_convert_mark(batch_of(b)->state, key, head.bytes + tail.bytes))
-		batch_of(b)->has_marks = true;
 	if (k->on_put != NULL)
 		k->on_put(k->put_data, key);
+}
+
+static void batch_put(struct kv_batch *b, enum kv_family f, struct span key, struct span head,
+		      struct span tail)
+{
+	struct kv_batch *rows = batch_of(b)->state.rows;
+
+	assert(f != KV_PLACES); /* BI1 */
+	rows->kv->ops->batch_put(rows, f, key, head, tail);
+	if (f != KV_BODY)
+		return;
+	if (bulk_convert_mark(rows, key, head.bytes + tail.bytes))
+		batch_of(b)->has_marks = true;
+	note_put(b, key);
 }
 
 static void batch_put_place(struct kv_batch *b, enum kv_family f, struct span key,
 			    const struct bulk_place *p)
 {
-	uint8_t value[BULK_PLACE_BYTES];
-
 	assert(f == KV_BODY);
-	bulk_place_put(value, p);
-	batch_put(b, KV_PLACES, key, span_of(value, sizeof(value)), span_of("", 0));
+	place_batch_put(&batch_of(b)->state, key, p);
+	batch_of(b)->has_places = true;
+	note_put(b, key);
 }
 
 static void batch_delete(struct kv_batch *b, enum kv_family f, struct span key)
 {
-	const struct kv_ops *ops = batch_of(b)->state->kv->ops;
+	struct kv_batch *rows = batch_of(b)->state.rows;
 
-	ops->batch_delete(batch_of(b)->state, f, key);
+	rows->kv->ops->batch_delete(rows, f, key);
 	if (f != KV_BODY)
 		return;
 	batch_of(b)->has_bodies = true;
-	ops->batch_delete(batch_of(b)->state, KV_PLACES, key);
+	place_batch_delete(&batch_of(b)->state, key);
 	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
 
 static void batch_delete_range(struct kv_batch *b, enum kv_family f, struct kv_range r)
 {
-	const struct kv_ops *ops = batch_of(b)->state->kv->ops;
+	struct kv_batch *rows = batch_of(b)->state.rows;
 
-	ops->batch_delete_range(batch_of(b)->state, f, r);
+	rows->kv->ops->batch_delete_range(rows, f, r);
 	if (f != KV_BODY)
 		return;
 	batch_of(b)->has_bodies = batch_of(b)->has_ranges = true;
-	ops->batch_delete_range(batch_of(b)->state, KV_PLACES, r);
+	place_batch_delete_range(&batch_of(b)->state, r);
 }
 
-static int write_batch(struct kv *kv, struct kv_batch *b, bool sync)
+static int write_batch(struct kv *kv, struct kv_batch *batch, bool sync)
 {
 	struct kv_bulk *k = bulk_of(kv);
+	struct bulk_batch *b = batch_of(batch);
 
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
-	if (!batch_of(b)->has_bodies)
-		return noted(k, k->state->ops->write(k->state, batch_of(b)->state, sync));
-	pthread_rwlock_rdlock(&k->moving); /* BM2 */
-	int rc = k->state->ops->write(k->state, batch_of(b)->state, sync);
+	if (!b->has_bodies)
+		return noted(k, k->state->ops->write(k->state, b->state.rows, sync));
+	if (b->state.garbage != NULL)
+		pthread_rwlock_wrlock(&k->moving);
+	else
+		pthread_rwlock_rdlock(&k->moving); /* BM2 */
+	place_batch_add_garbage(&b->state);
+	int rc = k->state->ops->write(k->state, b->state.rows, sync);
 
 	pthread_rwlock_unlock(&k->moving);
-	if (batch_of(b)->has_marks)
+	if (b->has_marks)
 		atomic_store(&k->has_marks, true);
-	if (batch_of(b)->has_ranges)
+	if (b->has_places)
+		bulk_sweep_note_places(k->sweep);
+	if (b->has_ranges)
 		bulk_sweep_request(k->sweep);
 	return noted(k, rc);
 }
@@ -547,6 +563,7 @@ static struct kv *wrap_successor(const struct kv_bulk *k, struct kv *state)
 	struct kv_bulk *next = kv_bulk_wrap(state, k->bulk);
 
 	next->ledger.last_ambiguous = atomic_load(&k->ledger.last_ambiguous);
+	next->ledger.is_indexed = atomic_load(&k->ledger.is_indexed);
 	return &next->kv;
 }
 

@@ -15,9 +15,11 @@
 #include "storage/bodies/bulk.h"
 #include "storage/kv/kv.h"
 
-/* Takes over `state`; `b` outlives it. It reads all places, and writes nothing. Never NULL. */
+#include <glib.h>
+
+/* Takes over `state`; `b` outlives it. It loads bulk_ledger.h, and writes nothing. Never NULL. */
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b);
-/* Works like kv_bulk_new() without reading the places. The result must not be written. */
+/* Works like kv_bulk_new() without the ledger. The result must not be written. */
 struct kv *kv_bulk_new_read_only(struct kv *state, struct bulk *b);
 /* Returns true if `kv` comes from kv_bulk_new(). The stores of simulations do not. */
 bool kv_has_bulk(const struct kv *kv);
@@ -36,8 +38,8 @@ int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span k
 void kv_bulk_put_lost(struct kv_batch *b, struct span key);
 /* Puts the chunk into state/ itself, and deletes its place. */
 void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk);
-/* Returns true if kv_bulk_new() has found a lost chunk, or a missing or truncated file. */
-bool kv_bulk_lacked_chunks(struct kv *kv);
+/* Returns false if kv_bulk_new() has ruled out lost chunks, and missing or truncated files. */
+bool kv_bulk_may_lack_chunks(struct kv *kv);
 
 /* ---- after bodies were packed; `kv` comes from kv_bulk_new() ---- */
 
@@ -66,6 +68,9 @@ void kv_bulk_protect_replaced(struct kv *rebuilt);
 void kv_bulk_drop_cache(struct kv *kv);
 /* Iterates over the chunks in bulk/ without reading them. Their files stay until it returns. */
 int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data);
+/* Works like kv_bulk_places() for at least the chunks that are lost, outside of their file, or in
+ * one of `files`, in any order. The keys of that table are the files; it may be NULL. */
+int kv_bulk_doubtful_places(struct kv *kv, GHashTable *files, kv_place_fn fn, void *data);
 /* Works like kv_iterate() over KV_BODY, but passes the chunks in bulk/ to `place_fn` unread. */
 int kv_bulk_stored(struct kv *kv, const struct kv_snapshot *s, struct kv_range range, kv_row_fn fn,
 		   kv_place_fn place_fn, void *data);

@@ -21,6 +21,7 @@ void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void 
 struct place_walk {
 	kv_place_fn fn;
 	void *data;
+	bool is_stopped;
 };
 
 static int place_walk_row(void *data, struct span key, struct span value)
@@ -34,11 +35,52 @@ static int place_walk_row(void *data, struct span key, struct span value)
 int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data)
 {
 	struct kv_bulk *k = bulk_of(kv);
-	struct place_walk w = { fn, data };
+	struct place_walk w = { .fn = fn, .data = data };
 	struct bulk_reader reader;
 
 	bulk_enter(k->bulk, &reader);
 	int rc = k->state->ops->iterate(k->state, NULL, KV_PLACES, range, place_walk_row, &w);
+	bulk_leave(k->bulk, &reader);
+	return noted(k, rc);
+}
+
+static int place_walk_reference(void *data, struct span key, const struct bulk_place *place)
+{
+	struct place_walk *w = data;
+	int rc = place == NULL ? OK : w->fn(w->data, key, place);
+
+	w->is_stopped = rc > 0;
+	return rc;
+}
+
+/* BI2 */
+static bool holds_all_places(struct bulk *b, const struct file_summary *s)
+{
+	return s->counted_bytes > 0 &&
+	       bulk_holds(b, &(struct bulk_place){ .file = s->file, .at = s->counted_bytes });
+}
+
+int kv_bulk_doubtful_places(struct kv *kv, GHashTable *files, kv_place_fn fn, void *data)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct place_walk w = { .fn = fn, .data = data };
+	struct bulk_reader reader;
+
+	if (!bulk_ledger_has_index(k->state))
+		return kv_bulk_places(kv, bulk_ledger_places(), fn, data);
+	g_autoptr(GArray) summaries = g_array_new(FALSE, FALSE, sizeof(struct file_summary));
+
+	bulk_enter(k->bulk, &reader);
+	int rc = bulk_index_summaries(k->state, summaries);
+
+	for (guint i = 0; rc == OK && !w.is_stopped && i < summaries->len; i++) {
+		const struct file_summary *s = &g_array_index(summaries, struct file_summary, i);
+
+		if (!holds_all_places(k->bulk, s) ||
+		    (files != NULL && g_hash_table_contains(files, GUINT_TO_POINTER(s->file))))
+			rc = bulk_index_references(k->state, s->file, span_of("", 0),
+						   place_walk_reference, &w);
+	}
 	bulk_leave(k->bulk, &reader);
 	return noted(k, rc);
 }
@@ -95,11 +137,11 @@ void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk
 {
 	assert(kv_has_bulk(b->kv) && chunk.bytes > 0);
 	b->kv->ops->batch_put(b, KV_BODY, key, chunk, span_of("", 0));
-	batch_of(b)->state->kv->ops->batch_delete(batch_of(b)->state, KV_PLACES, key);
+	place_batch_delete(&batch_of(b)->state, key);
 	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
 
-bool kv_bulk_lacked_chunks(struct kv *kv)
+bool kv_bulk_may_lack_chunks(struct kv *kv)
 {
-	return bulk_of(kv)->ledger.lacks_chunks;
+	return bulk_of(kv)->ledger.may_lack_chunks;
 }

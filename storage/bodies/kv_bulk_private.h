@@ -8,6 +8,7 @@
 #define STORAGE_BODIES_KV_BULK_PRIVATE_H
 
 #include "storage/bodies/bulk_convert.h"
+#include "storage/bodies/bulk_index.h"
 #include "storage/bodies/bulk_ledger.h"
 #include "storage/bodies/bulk_sweep.h"
 #include "storage/bodies/kv_bulk.h"
@@ -41,8 +42,8 @@ struct bulk_snapshot {
 
 struct bulk_batch {
 	struct kv_batch head;
-	struct kv_batch *state;
-	bool has_bodies, has_marks;
+	struct place_batch state;
+	bool has_bodies, has_places, has_marks;
 	bool has_ranges; /* of bodies that it deletes */
 };
 

@@ -1,7 +1,6 @@
 /* scrub_bodies.c: the part of a pass that covers bodies. It verifies each chunk in bulk/, and then
  * checks that each body which a message refers to has all its chunks. */
 #include "storage/base/err.h"
-#include "storage/bodies/bulk_ledger.h"
 #include "storage/bodies/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/body_inventory.h"
@@ -173,5 +172,5 @@ static int report_if_outside_file(void *scrubber, struct span key, const struct 
 void scrub_report_missing_chunks(struct scrubber *s)
 {
 	/* An error marks state/ as damaged, and the next pass covers the rest. */
-	(void)kv_bulk_places(s->o.db->state_kv, bulk_ledger_places(), report_if_outside_file, s);
+	(void)kv_bulk_doubtful_places(s->o.db->state_kv, NULL, report_if_outside_file, s);
 }

@@ -292,7 +292,7 @@ static void *scrubber_run(void *data)
 
 	pthread_setname_np(pthread_self(), "scrubber");
 	thread_be_patient(true);
-	if (kv_bulk_lacked_chunks(s->o.db->state_kv))
+	if (kv_bulk_may_lack_chunks(s->o.db->state_kv))
 		scrub_report_missing_chunks(s);
 	if (s->o.peers != NULL || scrub_has_standby(s))
 		(void)scrub_sleep(s, CONNECT_MILLISECONDS);

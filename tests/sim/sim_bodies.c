@@ -4,8 +4,8 @@
  *	sim_bodies [--seeds A..B] [--mistake NAME]
  *
  * A client puts and deletes chunks between their steps, and their steps run between the lookups of
- * a read. Writes fail, the power fails, state/ is rebuilt or replaced by an old copy, and erasures
- * run. Each read must match a model. In the end, all large chunks must be compressed. */
+ * a read. Writes fail, the power fails, state/ is rebuilt or replaced by an old copy, an older
+ * program writes to it, and erasures run. Each read must match a model. In the end, all large chunks must be compressed. */
 #include "tests/sim/lib/sim_disk.h"
 #include "tests/sim/lib/sim_seeds.h"
 
@@ -43,7 +43,7 @@ struct sim {
 	struct bulk *bulk;
 	uint32_t log[ACTIONS]; /* the files that it refers to */
 	size_t log_count;
-	struct kv *kv;
+	struct kv *state, *kv;
 	struct bulk_convert *conversion;
 	struct kv_snapshot *snapshot;
 	uint64_t present, in_snapshot; /* a bit for each chunk; state/ has a copy of the first */
@@ -227,6 +227,7 @@ static void boot(void)
 	int rc = bulk_open(sim.dir, &sim.bulk, &row);
 
 	assert(rc == OK);
+	sim.state = state;
 	sim.log_count = 0;
 	bulk_set_gate(sim.bulk, &gate);
 	sim.kv = kv_bulk_new(state, sim.bulk);
@@ -416,6 +417,41 @@ static void put_back_old_state(void)
 	check_all(NULL, sim.present);
 }
 
+/* It knows the ledger, but not the index. */
+static void run_older_program(void)
+{
+	uint8_t ledger[sizeof(uint64_t)], value[BULK_PLACE_BYTES];
+	uint64_t present = sim.present;
+	struct key k;
+
+	sim_disk_crash_after(sim.disk, 0);
+	sim_disk_full(sim.disk, 0);
+	if (sim_disk_is_dead(sim.disk))
+		return;
+	struct kv_batch *batch = kv_batch_new(sim.state);
+
+	for (unsigned i = (unsigned)sim_below(&sim.random, 6); i < CHUNKS; i += 6) {
+		present ^= UINT64_C(1) << i;
+		kv_batch_delete(batch, KV_BODY, key_of(i, &k));
+		kv_batch_delete(batch, KV_PLACES, key_of(i, &k));
+		if (!has(present, i))
+			continue;
+		struct bulk_place place = bulk_add(sim.bulk, chunk_of(i), bulk_sum(chunk_of(i)));
+
+		bulk_place_put(value, &place);
+		kv_batch_put(batch, KV_PLACES, key_of(i, &k), span_of(value, sizeof(value)));
+	}
+	be64_put(ledger, (uint64_t)bulk_highest(sim.bulk) << 32);
+	kv_batch_put(batch, KV_PLACES, span_str("\xff\xff\xff\xff\xff\xff\xff\xff\xfd"),
+		     span_of(ledger, sizeof(ledger)));
+	put_present(batch, present);
+	if (bulk_write(sim.bulk) < 0 || kv_write(sim.state, batch, false) < 0 ||
+	    kv_flush(sim.state) < 0)
+		(void)fail("the older program cannot write", 0);
+	kv_batch_free(&batch);
+	crash();
+}
+
 static void work_with_a_fault(void)
 {
 	fault_fail_nth(1 + sim_below(&sim.random, 6),
@@ -427,13 +463,14 @@ static void work_with_a_fault(void)
 
 static void rare_event(void)
 {
-	switch (sim_below(&sim.random, 8)) {
+	switch (sim_below(&sim.random, 9)) {
 	case 0: erase_first_partition(); break;
 	case 1: rebuild(); break;
 	case 2: put_back_old_state(); break;
 	case 3: sim_disk_full(sim.disk, 1 + (unsigned)sim_below(&sim.random, 3)); break;
 	case 4: crash(); break;
 	case 5: sim.is_finalized = true; break;
+	case 6: run_older_program(); break;
 	default: sim_disk_crash_after(sim.disk, 1 + sim_below(&sim.random, 12));
 	}
 }

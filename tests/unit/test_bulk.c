@@ -432,7 +432,7 @@ START_TEST(numbers_are_not_reused)
 	}
 	(_i == REMOVED_BEFORE_UPGRADE ? delete_ledger : restart)(&n);
 	ck_assert_uint_eq(files_of(&n), 0);
-	ck_assert(kv_bulk_lacked_chunks(n.kv) == (_i != SWEPT));
+	ck_assert(kv_bulk_may_lack_chunks(n.kv) == (_i != SWEPT));
 	put(&n, 2, true);
 	ck_assert_uint_eq(file_of(&n, 2), 2);
 	node_end(&n);
