@@ -1,6 +1,7 @@
 #include "storage/bodies/bulk_census.h"
 
 #include "storage/base/err.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
 #include "storage/bodies/kv_bulk_private.h"
@@ -317,5 +318,6 @@ bool bulk_census_end(struct bulk_census *c, uint32_t epoch)
 		return has_written;
 	atomic_store(&k->ledger.is_indexed, true);
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
+	log_info("the index of bulk/ is complete");
 	return true;
 }

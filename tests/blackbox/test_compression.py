@@ -8,8 +8,8 @@ import pytest
 
 from lib import compressed, disks, erasure, history
 from lib.backups import Place, expunge, next_second
-from lib.bitflips import (append_all, assert_consistent, bodies, flip_in_mail, random_mail, scrub,
-                          write_to_files)
+from lib.bitflips import (append_all, assert_consistent, bodies, files, flip_in_mail, random_mail,
+                          scrub, write_to_files)
 from lib.compressed import (AS_RELEASED, NEVER, SOON, await_compression, bytes_in,
                             files_by_partition, wordy_mail)
 from lib.server import Server, with_hooks
@@ -261,5 +261,29 @@ def test_backups_restore_a_moment_before_a_compression_and_report_damage():
             assert bodies(site.client(other)) == mails[:4] and minimum_protocol(other) == "11"
         finally:
             other.remove()
+    finally:
+        site.server.remove()
+
+
+@pytest.mark.slow
+def test_a_backup_and_a_start_find_missing_files_through_the_index():
+    site, rng = Place(extra="partitions: 1\n", env=SOON), random.Random(1)
+    try:
+        mails = [wordy_mail(rng, LARGE) for _ in range(3)]
+        for mail in mails:
+            with site.client() as c:
+                append_all(c, [mail])
+            await_compression(site.server.admin)
+        site.server.wait_log("the index of bulk/ is complete", LIMIT)
+        site.ops("backup")
+        site.ops("backup")
+        paths = files(site.server.data, "bulk/*.zst")
+        site.server.kill()
+        os.remove(paths[0])
+        os.truncate(paths[1], 1000)
+        site.server.start()
+        wait_until(lambda: site.server.admin.metrics()["tidemark_scrub_damaged"] == 2, LIMIT)
+        flip_in_mail(site.server.data, "bulk/*.zst", mails[2])  # the backup has an intact copy
+        assert [m["uid"] for m in site.ops("backup", code=1)[1]["missing"]] == [1, 2]
     finally:
         site.server.remove()
