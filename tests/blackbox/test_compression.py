@@ -269,7 +269,7 @@ def test_backups_restore_a_moment_before_a_compression_and_report_damage():
 def test_a_backup_and_a_start_find_missing_files_through_the_index():
     site, rng = Place(extra="partitions: 1\n", env=SOON), random.Random(1)
     try:
-        mails = [wordy_mail(rng, LARGE) for _ in range(3)]
+        mails = [wordy_mail(rng, LARGE + 1000 * i) for i in range(3)]
         for mail in mails:
             with site.client() as c:
                 append_all(c, [mail])
