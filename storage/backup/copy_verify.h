@@ -10,7 +10,8 @@
  *   CV4  The row of no pack records a lost body. The object stores are not asked.
  *
  * For CV2, it reads the places of the new files, and compares the sizes of the others with their
- * counts (bulk_index.h). Only if one of these fails are the messages walked, in order to name the unreadable ones.
+ * counts (bulk_index.h). Only if one of these fails are the messages walked, in order to name the
+ * unreadable ones.
  *
  * Thread: any that may block. */
 #ifndef STORAGE_BACKUP_COPY_VERIFY_H

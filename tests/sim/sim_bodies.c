@@ -5,7 +5,8 @@
  *
  * A client puts and deletes chunks between their steps, and their steps run between the lookups of
  * a read. Writes fail, the power fails, state/ is rebuilt or replaced by an old copy, an older
- * program writes to it, and erasures run. Each read must match a model. In the end, all large chunks must be compressed. */
+ * program writes to it, and erasures run. Each read must match a model. In the end, all large
+ * chunks must be compressed. */
 #include "tests/sim/lib/sim_disk.h"
 #include "tests/sim/lib/sim_seeds.h"
 

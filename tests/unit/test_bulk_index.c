@@ -280,7 +280,7 @@ START_TEST(a_backup_reads_the_places_of_new_missing_and_truncated_files)
 	restart();
 	ck_assert_uint_eq(bulk_highest(node.bulk), highest);
 	sweep(PASS_STEPS);
-	ck_assert_uint_eq(doubtful_places(new_files), 3 * CHUNKS);
+	ck_assert_uint_eq(doubtful_places(new_files), UINT64_C(3) * CHUNKS);
 }
 END_TEST
 
