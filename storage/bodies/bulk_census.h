@@ -20,7 +20,7 @@ struct bulk_census; /* opaque */
 
 /* `kv` comes from kv_bulk_new(), and outlives the result. Never NULL. */
 struct bulk_census *bulk_census_new(struct kv *kv);
-void bulk_census_free(struct bulk_census **c); /* leaves NULL */
+void bulk_census_free(struct bulk_census **ret); /* leaves NULL */
 
 enum census_scope {
 	CENSUS_SELECTED, /* the index must be complete */

@@ -48,6 +48,7 @@ static int get_place(struct kv *state, struct span key, struct bulk_place *ret)
 	struct buf row = { 0 };
 	int rc = state->ops->get(state, NULL, KV_PLACES, key, &row);
 
+	*ret = (struct bulk_place){ 0 };
 	if (rc == OK && !bulk_place_get(buf_span(&row), ret))
 		rc = ERR_CORRUPT;
 	buf_free(&row);
