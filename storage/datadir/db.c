@@ -130,8 +130,10 @@ static int state_kv_open(const struct db_options *o, bool may_create, struct kv 
 		.dir = file_join(path, o->dir, "state"),
 		.access = may_create ? ROCKS_CREATE : ROCKS_WRITE,
 		.cache_bytes = o->cache_bytes,
+		.open_files = o->open_files,
 		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, 2),
 		.tolerates_damage = o->tolerates_damage,
+		.ignores_filters = o->ignores_filters,
 	};
 
 	return kv_rocksdb_open(&ko, ret, why);
@@ -384,23 +386,26 @@ int db_assemble(const struct db_identity *id, struct kv *log_kv, struct kv *stat
 	return rc;
 }
 
-/* `again`: the disk was full, and there is more room now. */
-static int try_open(const struct db_options *from, struct db **ret, bool *again, struct buf *why)
+/* `again`: the disk was full, and there is more room now; or *o was changed for another attempt. */
+static int try_open(struct db_options *o, struct db **ret, bool *again, struct buf *why)
 {
-	struct db_options o = *from;
 	struct db *db = db_new();
 
-	db->objects = o.objects;
-	int rc = open_files(db, &o, why);
+	db->objects = o->objects;
+	int rc = open_files(db, o, why);
 	if (rc == OK) {
-		rc = open_parts(db, &o);
+		rc = open_parts(db, o);
 		if (rc < 0)
-			buf_printf(why, "%s: cannot read the stored data: %s", o.dir, err_name(rc));
+			buf_printf(why, "%s: cannot read the stored data: %s", o->dir,
+				   err_name(rc));
+		o->ignores_filters = rc == ERR_CORRUPT && o->tolerates_damage && !o->read_only &&
+				     kv_must_reopen(db->state_kv) == ERR_CORRUPT;
 	}
 	if (rc == ERR_IO) /* or was it that? */
 		room_look(db->room, 0);
-	*again = (rc == ERR_NO_SPACE || (rc == ERR_IO && room_is_short(db->room))) &&
-		 room_refused(db->room);
+	*again = o->ignores_filters ||
+		 ((rc == ERR_NO_SPACE || (rc == ERR_IO && room_is_short(db->room))) &&
+		  room_refused(db->room));
 	if (rc == OK)
 		*ret = db;
 	else

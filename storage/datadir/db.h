@@ -58,6 +58,7 @@ struct db_options {
 	const char *dir;
 	unsigned partitions; /* for a new directory; 0: 256. An old one keeps its own */
 	size_t cache_bytes;  /* block cache of state/; 0: 64 MiB */
+	unsigned open_files; /* of state/; 0: ROCKS_OPEN_FILES */
 	unsigned cores;      /* from which the numbers of threads are derived; 0: one */
 	bool must_exist;     /* a directory without a node is an error (ops/check) */
 	bool read_only;      /* no file changes, and db_start() must not be called */
@@ -66,6 +67,7 @@ struct db_options {
 	uint32_t flush_ms;   /* of the flusher; 0: FLUSH_MILLISECONDS */
 	enum db_index index;
 	bool tolerates_damage;         /* open state/ even if tables are damaged, to repair it */
+	bool ignores_filters;          /* set by db_open() when it has met a damaged one (RK5) */
 	struct object_stores *objects; /* outlives the db; NULL: there are no stores */
 };
 

@@ -79,7 +79,8 @@ const char *inspect_state_name(const char *dir)
 	return is_absent(dir, "state") && !is_absent(dir, "state.old") ? "state.old" : "state";
 }
 
-int inspect_open_state(const char *dir, size_t cache_bytes, struct kv **ret, struct buf *why)
+static int open_state_with(const char *dir, struct kv_rocksdb_options o, struct kv **ret,
+			   struct buf *why)
 {
 	char path[PATH_MAX], manifest[KV_FILE_NAME_BYTES];
 	struct buf reason = { 0 };
@@ -102,17 +103,22 @@ int inspect_open_state(const char *dir, size_t cache_bytes, struct kv **ret, str
 			   manifest, path);
 		return ERR_CORRUPT;
 	}
-	rc = kv_rocksdb_open(&(struct kv_rocksdb_options){ .dir = path,
-							   .access = ROCKS_READ,
-							   .cache_bytes = cache_bytes,
-							   .threads = 1 },
-			     ret, &reason);
+	o.dir = path;
+	o.access = ROCKS_READ;
+	o.threads = 1;
+	rc = kv_rocksdb_open(&o, ret, &reason);
 	if (rc < 0)
 		buf_printf(why, "%s/%s %s (%.*s)", path, manifest,
 			   rc == ERR_CORRUPT ? "is damaged" : "cannot be opened", (int)reason.bytes,
 			   reason.at);
 	buf_free(&reason);
 	return rc;
+}
+
+int inspect_open_state(const char *dir, size_t cache_bytes, struct kv **ret, struct buf *why)
+{
+	return open_state_with(dir, (struct kv_rocksdb_options){ .cache_bytes = cache_bytes }, ret,
+			       why);
 }
 
 /* ---- has the node ever run? ---- */
@@ -390,7 +396,9 @@ static int inspect_parts(const char *dir, struct db *db, struct inspection *in, 
 		in->verdict = STATE_NEW;
 		return OK;
 	}
-	int rc = inspect_open_state(dir, CACHE_BYTES, &db->state_kv, &in->problem);
+	/* For a few rows, the filters would cost more than they save, and they may be damaged. */
+	struct kv_rocksdb_options o = { .cache_bytes = CACHE_BYTES, .ignores_filters = true };
+	int rc = open_state_with(dir, o, &db->state_kv, &in->problem);
 
 	if (rc == OK)
 		return inspect_store(dir, db, in, why);

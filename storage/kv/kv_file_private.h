@@ -31,6 +31,8 @@ int rocks_blob_records(struct file_scan *s, blob_record_fn fn, void *data);
 int rocks_blob_keys(struct file_scan *s, blob_record_fn fn, void *data);
 /* Verifies the record at `offset`, which must have this key, and decompresses its value. */
 int rocks_blob_value(struct file_scan *s, uint64_t offset, struct span key, struct buf *ret);
+/* Returns true if a partition of the table's filter includes that offset. */
+bool rocks_table_has_filter_at(struct file_scan *s, uint64_t offset);
 /* Calls `fn` with the start and the end of each range tombstone of a table. */
 int rocks_table_tombstones(struct file_scan *s, kv_row_fn fn, void *data);
 

@@ -39,7 +39,7 @@ static void list_tables(const struct rocks *r, GArray *files)
 }
 
 /* The C API names the blob files only in this text. */
-static void list_blob_files(const struct rocks *r, GArray *files)
+static void list_blob_files(const struct rocks *r, bool with_sizes, GArray *files)
 {
 	static const char label[] = "blob_file_number: ";
 	char *text = rocksdb_property_value_cf(r->db, r->handles[KV_BODY], "rocksdb.sstables");
@@ -52,7 +52,10 @@ static void list_blob_files(const struct rocks *r, GArray *files)
 		};
 
 		(void)snprintf(f.name, sizeof(f.name), "%06llu.blob", (unsigned long long)f.number);
-		add_with_size(r, &f, files);
+		if (with_sizes)
+			add_with_size(r, &f, files);
+		else
+			g_array_append_val(files, f);
 	}
 	rocksdb_free(text);
 }
@@ -84,13 +87,13 @@ static int kv_file_order(const void *a, const void *b)
 	return x->number < y->number ? -1 : x->number > y->number;
 }
 
-size_t kv_rocks_files(struct kv *kv, struct kv_file **ret)
+static size_t list_live_files(struct kv *kv, bool with_sizes, struct kv_file **ret)
 {
 	GArray *files = g_array_new(FALSE, FALSE, sizeof(struct kv_file));
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
 
 	list_tables(r, files);
-	list_blob_files(r, files);
+	list_blob_files(r, with_sizes, files);
 	list_manifest(r, files);
 	kv_rocks_leave(r);
 	g_array_sort(files, kv_file_order);
@@ -98,4 +101,14 @@ size_t kv_rocks_files(struct kv *kv, struct kv_file **ret)
 
 	*ret = (struct kv_file *)(void *)g_array_free(files, FALSE);
 	return count;
+}
+
+size_t kv_rocks_files(struct kv *kv, struct kv_file **ret)
+{
+	return list_live_files(kv, true, ret);
+}
+
+size_t kv_rocks_file_names(struct kv *kv, struct kv_file **ret)
+{
+	return list_live_files(kv, false, ret);
 }

@@ -12,7 +12,7 @@ struct kv_rocksdb {
 	/* Fixed at open. */
 	char *dir;
 	size_t buffer_bytes;
-	unsigned threads;
+	unsigned threads, open_files;
 	bool tolerates_damage;
 	bool owns_cache;
 	bool beside; /* opened by kv_reopen(), with the other one's cache */
@@ -68,6 +68,8 @@ bool kv_rocks_figure(struct kv *kv, const char *name, uint64_t *ret);
 /* ---- kv_rocks_files.c: likewise ---- */
 
 size_t kv_rocks_files(struct kv *kv, struct kv_file **ret);
+/* Works like kv_rocks_files(), but leaves the sizes of the blob files 0, which cost a call each. */
+size_t kv_rocks_file_names(struct kv *kv, struct kv_file **ret);
 
 /* ---- kv_rocks_replaced.c ---- */
 

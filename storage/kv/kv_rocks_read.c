@@ -17,12 +17,10 @@ struct kv_snapshot {
 
 static int read_err_take(struct kv_rocksdb *k, struct rocks *r, char *text)
 {
-	int rc = rocks_err(text, NULL);
+	int rc = rocks_read_err(r, text);
 
 	if (rc < 0 && rc != ERR_WOULD_WAIT && rc != ERR_NO_MEMORY)
 		k->kv.unreadable = true;
-	if (rc == ERR_CORRUPT || rc == ERR_IO)
-		atomic_store(&r->damaged, true);
 	return rc;
 }
 

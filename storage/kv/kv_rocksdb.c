@@ -290,6 +290,7 @@ static int rocks_reopen(struct kv *kv, struct kv **ret)
 		.cache = k->cache,
 		.buffer_bytes = k->buffer_bytes,
 		.threads = k->threads,
+		.open_files = k->open_files,
 		.still = r->still || atomic_load(&r->broken) == ERR_CORRUPT,
 	};
 
@@ -319,7 +320,8 @@ static int rocks_create_beside(struct kv *kv, struct kv **ret)
 	struct rocks_options o = { .dir = dir,
 				   .cache = k->cache,
 				   .buffer_bytes = k->buffer_bytes,
-				   .threads = k->threads };
+				   .threads = k->threads,
+				   .open_files = k->open_files };
 
 	(void)snprintf(dir, sizeof(dir), "%s.rebuilt", k->dir);
 	(void)file_remove_tree(dir);
@@ -454,6 +456,7 @@ static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv *
 	k->dir = mem_strdup(o->dir);
 	k->buffer_bytes = o->buffer_bytes;
 	k->threads = o->threads;
+	k->open_files = o->open_files;
 	k->cache = o->cache;
 	k->beside = beside;
 	k->deleted = true;
@@ -462,6 +465,8 @@ static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv *
 		k->newest[t] = rocksdb_readoptions_create();
 		rocksdb_readoptions_set_read_tier(k->newest[t], tiers[t]);
 	}
+	/* RocksDB 7.8 reads an index partition whatever the tier, but not after the deadline. */
+	rocksdb_readoptions_set_deadline(k->newest[KV_MEMORY], 1);
 	int rc = rocks_open(o, &r, why);
 	atomic_store(&k->now, r);
 	if (rc == OK)
@@ -491,6 +496,9 @@ int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct 
 		.cache = rocksdb_cache_create_lru(o->cache_bytes),
 		.buffer_bytes = o->buffer_bytes,
 		.threads = o->threads,
+		.open_files = o->open_files,
+		.still = o->ignores_filters && o->access != ROCKS_READ,
+		.ignores_filters = o->ignores_filters,
 	};
 
 	int rc = o->access == ROCKS_READ ? OK : rocks_dirs_mend(o->dir);

@@ -6,6 +6,8 @@
 #include "storage/base/buf.h"
 #include "storage/kv/kv.h"
 
+enum { ROCKS_OPEN_FILES = 1024 };
+
 /* A writable instance deletes every table and blob file that its manifest does not list. */
 enum rocks_access {
 	ROCKS_CREATE, /* creates the store if there is none; the directory's parent must exist */
@@ -18,8 +20,10 @@ struct kv_rocksdb_options {
 	enum rocks_access access;
 	size_t cache_bytes;    /* block cache */
 	size_t buffer_bytes;   /* of rows that are not on the disk yet; 0: as state/ */
+	unsigned open_files;   /* tables and blob files; 0: ROCKS_OPEN_FILES */
 	unsigned threads;      /* for flushes and compactions */
 	bool tolerates_damage; /* open it even if a table is damaged, but without compactions */
+	bool ignores_filters;  /* RK5; a store that is written then makes no compactions */
 };
 
 /* On failure `why` has RocksDB's own words. On 0 *ret owns it: kv_close(). */

@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
+#include "storage/kv/rocks_filter.h"
 #include "storage/kv/rocks_private.h"
 #include "storage/kv/rocks_tombstones.h"
 
@@ -39,8 +40,9 @@ int rocks_err(char *text, struct buf *why)
 		rc = ERR_CORRUPT; /* an unreadable or missing file is as bad as a damaged one */
 	else if (strstr(text, "Too many open files") != NULL)
 		rc = ERR_NO_MEMORY;
-	else if (strncmp(text, "Result incomplete", 17) == 0) /* of KV_MEMORY */
-		rc = ERR_WOULD_WAIT;
+	else if (strncmp(text, "Result incomplete", 17) == 0 ||
+		 strstr(text, "Deadline exceeded") != NULL)
+		rc = ERR_WOULD_WAIT; /* of KV_MEMORY */
 	if (why != NULL)
 		buf_puts(why, text);
 	rocksdb_free(text);
@@ -104,6 +106,20 @@ static void break_off(struct rocks *r, int rc)
 		atomic_store(&r->broken, rc);
 	pthread_cond_broadcast(&r->changed);
 	pthread_mutex_unlock(&r->lock);
+}
+
+int rocks_read_err(struct rocks *r, char *text)
+{
+	if (text == NULL)
+		return OK;
+	bool is_filter = !r->is_read_only && !r->still && rocks_filter_is_named(r->dir_fd, text);
+	int rc = rocks_err(text, NULL);
+
+	if (rc == ERR_CORRUPT || rc == ERR_IO)
+		atomic_store(&r->damaged, true);
+	if (rc == ERR_CORRUPT && is_filter)
+		break_off(r, rc); /* RK5 */
+	return rc;
 }
 
 static int told(int broken)

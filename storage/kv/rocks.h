@@ -13,6 +13,8 @@
  *        may take forever.
  *   RK4  a compaction that meets what cannot be read fails each time, and with it all writes: the
  *        next one makes none. Whoever wants what cannot be read is told; all else goes on.
+ *   RK5  a damaged filter costs no rows. RocksDB refuses a whole table if a partition of its filter
+ *        is damaged, so a read that meets one breaks the instance, and the next ignores filters.
  *
  * To flush all families atomically (S7), the node requests the compaction of an empty family, which
  * flushes all of them as a side effect. RocksDB's C functions for flushing would flush them
@@ -87,13 +89,17 @@ struct rocks_options {
 	rocksdb_cache_t *cache;
 	size_t buffer_bytes; /* 0: as state/ */
 	unsigned threads;
-	bool still;   /* no compactions */
-	bool lenient; /* open it even if a table is damaged; reads of that table fail */
+	unsigned open_files;  /* 0: ROCKS_OPEN_FILES */
+	bool still;           /* no compactions */
+	bool ignores_filters; /* RK5; `still` implies it */
+	bool lenient;         /* open it even if a table is damaged; reads of that table fail */
 };
 
 const char *rocks_family_name(unsigned family);
 /* RocksDB's words become a code of ours; takes the string. */
 int rocks_err(char *text, struct buf *why);
+/* Works like rocks_err() for the error of a read, and records the damage that it reveals. */
+int rocks_read_err(struct rocks *r, char *text);
 
 /* On 0 *ret owns it. */
 int rocks_open(const struct rocks_options *o, struct rocks **ret, struct buf *why);

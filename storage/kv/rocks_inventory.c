@@ -81,7 +81,7 @@ static void count_unlisted(void *name, void *value, void *data)
 static bool is_still_listed(struct kv *kv, const struct kv_file *file)
 {
 	struct kv_file *files;
-	size_t count = kv_files(kv, &files);
+	size_t count = kv_rocks_file_names(kv, &files);
 	bool is_listed = false;
 
 	for (size_t i = 0; i < count; i++)
@@ -95,7 +95,7 @@ int rocks_inventory_take(struct kv *kv, struct rocks_inventory *ret)
 	GHashTable *names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 	struct rocks_inventory inventory = { .missing_count = 0 };
 	struct kv_file *files;
-	size_t count = kv_files(kv, &files);
+	size_t count = kv_rocks_file_names(kv, &files);
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
 	int rc = list_directory(r->dir_fd, names);
 	bool may_change = !r->is_read_only && !r->still;
@@ -157,7 +157,7 @@ void rocks_inventory_unlisted_keys(struct kv *kv, kv_row_fn fn, void *data)
 	GHashTable *names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
 	struct kv_file *files;
-	size_t count = kv_files(kv, &files);
+	size_t count = kv_rocks_file_names(kv, &files);
 	GHashTableIter unlisted;
 
 	(void)list_directory(r->dir_fd, names);

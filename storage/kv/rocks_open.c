@@ -19,6 +19,7 @@ enum { BODY_BUFFER_BYTES = 16 << 20 };
 /* Files go to the disk while they are written. In one piece they would hold up the log's syncs. */
 enum { WRITE_BEHIND_BYTES = 256 << 10 };
 enum { WRITE_GROUP_BYTES = 16 << 20 };
+enum { METADATA_PARTITION_BYTES = 4 << 10 };
 /* RocksDB uses one in so many background jobs for flushes, and the rest for compactions. */
 enum { JOBS_PER_FLUSH = 4 };
 
@@ -33,6 +34,8 @@ const char *rocks_family_name(unsigned family)
 	return family_names[family];
 }
 
+/* Indexes and filters are partitioned, and only their top levels stay in memory. A lookup that
+ * misses the cache thus reads a few blocks, however large the table is. */
 static void table_options(rocksdb_cache_t *cache, rocksdb_options_t *o, bool bloom)
 {
 	rocksdb_block_based_table_options_t *t = rocksdb_block_based_options_create();
@@ -43,6 +46,11 @@ static void table_options(rocksdb_cache_t *cache, rocksdb_options_t *o, bool blo
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks(t, 1);
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(t, 1);
 	rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(t, 1);
+	rocksdb_block_based_options_set_index_type(
+		t, rocksdb_block_based_table_index_type_two_level_index_search);
+	rocksdb_block_based_options_set_partition_filters(t, bloom);
+	rocksdb_block_based_options_set_metadata_block_size(t, METADATA_PARTITION_BYTES);
+	rocksdb_block_based_options_set_pin_top_level_index_and_filter(t, 1);
 	if (bloom)
 		rocksdb_block_based_options_set_filter_policy(
 			t, rocksdb_filterpolicy_create_bloom_full(10));
@@ -83,10 +91,10 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 	rocksdb_options_set_create_missing_column_families(o, 1);
 	rocksdb_options_set_max_background_jobs(o, (int)threads);
 	rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
+	rocksdb_options_set_skip_checking_sst_file_sizes_on_db_open(o, 1);
 	rocksdb_options_set_info_log_level(o, ROCKS_QUIETEST_LOG);
 	rocksdb_options_set_keep_log_file_num(o, 2);
 	rocksdb_options_set_bytes_per_sync(o, WRITE_BEHIND_BYTES);
-	rocksdb_options_set_max_open_files(o, 1024);
 	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
 	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
 	return o;
@@ -120,11 +128,17 @@ static rocksdb_options_t *family_options(const struct rocks_options *from, int f
 		o, from->buffer_bytes == 0 ? STATE_BUFFERS_BYTES : 2 * from->buffer_bytes);
 	if (from->buffer_bytes != 0) /* what is compacted at a time is as small */
 		rocksdb_options_set_target_file_size_base(o, 2 * from->buffer_bytes);
+	if (from->buffer_bytes != 0 || family == KV_BODY) /* these start with small tables */
+		rocksdb_options_set_target_file_size_multiplier(o, TABLE_GROWTH);
+	rocksdb_options_set_max_open_files(o, from->open_files == 0 ? ROCKS_OPEN_FILES
+								    : (int)from->open_files);
 	rocksdb_options_set_max_write_buffer_number(o, 4);
 	rocksdb_options_set_disable_auto_compactions(o, from->still);
 	rocksdb_options_set_paranoid_checks(o, !from->lenient);
 	/* Mailboxes are loaded by walking flags; that needs no filter. */
-	table_options(from->cache, o, family != KV_FLAGS);
+	table_options(from->cache, o, family != KV_FLAGS && !from->still && !from->ignores_filters);
+	/* A message that is looked up exists, so the last level needs none either. */
+	rocksdb_options_set_optimize_filters_for_hits(o, family == KV_MESSAGE);
 	if (family == KV_BODY)
 		body_options(from->cache, o);
 	return o;

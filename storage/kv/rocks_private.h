@@ -6,8 +6,9 @@
 
 #include <time.h>
 
-/* Tables are small, so that a nearly full disk has space to rewrite one. */
-enum { BODY_TABLE_BYTES = 8 << 20 };
+/* Tables are small, so that a nearly full disk has space to rewrite one. From the third level
+ * on, each level's are larger by TABLE_GROWTH, so that a large store has fewer files. */
+enum { BODY_TABLE_BYTES = 8 << 20, TABLE_GROWTH = 2 };
 
 /* Frees an instance whose database is closed, or was never opened. */
 void rocks_free(struct rocks *r);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 enum { PARTITIONS_LOOKED_AT = 64 };
+enum { FIRST_LEVEL_BYTES = 256 << 20, LEVEL_GROWTH = 10 }; /* RocksDB's defaults */
 
 struct blob_file {
 	uint64_t number; /* the higher, the younger */
@@ -64,6 +65,16 @@ static uint64_t tables_of(struct rocks *r, uint16_t partition)
 	return rocks_err(err, NULL) == OK ? size : 0;
 }
 
+/* Returns the size of a table in the last level, if all tables of bodies have so many bytes. */
+static uint64_t deepest_table_bytes(uint64_t total)
+{
+	uint64_t bytes = BODY_TABLE_BYTES;
+
+	for (total /= LEVEL_GROWTH; total > FIRST_LEVEL_BYTES; total /= LEVEL_GROWTH)
+		bytes *= TABLE_GROWTH;
+	return bytes;
+}
+
 /* The largest of the first ones is as large as any; beside it those tables go that it shares. */
 bool rocks_tables_beside(struct rocks *r, uint64_t *ret)
 {
@@ -72,15 +83,17 @@ bool rocks_tables_beside(struct rocks *r, uint64_t *ret)
 	if (rocksdb_property_int_cf(r->db, r->handles[KV_BODY], "rocksdb.live-sst-files-size",
 				    ret) != 0)
 		return false;
-	if (*ret <= 2 * BODY_TABLE_BYTES)
+	uint64_t shared = 2 * deepest_table_bytes(*ret);
+
+	if (*ret <= shared)
 		return true;
 	for (uint16_t p = 0; p < PARTITIONS_LOOKED_AT; p++) {
 		uint64_t size = tables_of(r, p);
 
 		largest = size > largest ? size : largest;
 	}
-	if (largest > 0 && largest + 2 * BODY_TABLE_BYTES < *ret)
-		*ret = largest + 2 * BODY_TABLE_BYTES;
+	if (largest > 0 && largest + shared < *ret)
+		*ret = largest + shared;
 	return true;
 }
 

@@ -5,7 +5,9 @@
  *   RT1  Every range tombstone in a memtable or a live table is inside these ranges. They may
  *        include more, which only costs time.
  *
- * Thread: any may ask. Only the holder of the turn (RK1) adds or reloads. */
+ * A table that exists at the start is read when the first iteration needs it.
+ *
+ * Thread: any that may block may ask. Only the holder of the turn (RK1) adds or reloads. */
 #ifndef STORAGE_KV_ROCKS_TOMBSTONES_H
 #define STORAGE_KV_ROCKS_TOMBSTONES_H
 
@@ -14,7 +16,7 @@
 /* Appends a range to a list for tombstones_add(). */
 void tombstone_list_put(struct buf *list, unsigned family, struct kv_range range);
 
-/* Reads the tables of a RocksDB whose memtables are empty. Never NULL. */
+/* Lists the tables of a RocksDB whose memtables are empty. Never NULL. */
 struct tombstones *tombstones_new(const struct rocks *r);
 void tombstones_free(struct tombstones *t); /* accepts NULL */
 /* Must be called before the tombstones are written. */

@@ -3,7 +3,8 @@
  * select. All numbers are little-endian.
  *
  *	table     blocks, each followed by its compression type (1) and checksum (4); then a footer
- *	          that locates the index of the data blocks and the index of all other blocks
+ *	          that locates the index of the data blocks and the index of the meta blocks. Since
+ *	          0.15.0, the former and the filter are partitioned: each lists its partitions
  *	blobs     header, records, footer
  *	manifest  records in blocks of 32 KiB */
 #include "storage/base/err.h"
@@ -17,11 +18,12 @@
 enum { COMPRESSION_NONE = 0, COMPRESSION_LZ4 = 4 };
 enum { CHECKSUM_CRC32C = 1, CHECKSUM_XXH3 = 4 };
 enum { TABLE_FORMAT = 5, TRAILER_BYTES = 5, FOOTER_BYTES = 53, FOOTER_FORMAT_AT = 41 };
-enum { INDEX_MAX_BYTES = 64 << 20 };
+enum { INDEX_MAX_BYTES = 64 << 20, INDEX_TWO_LEVELS = 2 };
 enum { KEY_SEQUENCE_BYTES = 8 }; /* the sequence number and type at the end of a stored key */
 enum { BLOB_MAGIC = 2395959, BLOB_HEADER_BYTES = 30, BLOB_RECORD_BYTES = 32 };
 enum { BLOB_FOOTER_BYTES = 32, BLOB_MAX_BYTES = 64 << 20 };
 enum { MANIFEST_BLOCK_BYTES = 32768, MANIFEST_RECORD_BYTES = 7 };
+static const char partitioned_filter[] = "partitionedfilter.";
 static const uint64_t table_magic = UINT64_C(0x88e241b785f4cff7);
 
 static uint32_t le32_get(const uint8_t *at)
@@ -134,15 +136,23 @@ static int table_index_read(struct file_scan *s, unsigned checksum, struct block
 	return OK;
 }
 
-/* Verifies an index block and all blocks that it lists. An entry consists of the lengths of the
- * shared and the own part of its key, the length of its value (only in the index of meta blocks),
- * the own part of the key, and a block handle. */
-static int table_index_verify(struct file_scan *s, unsigned checksum, struct block_handle index,
-			      bool of_meta_blocks)
+struct table {
+	struct file_scan *scan;
+	unsigned checksum;
+	struct block_handle meta, index;
+};
+
+typedef int (*block_fn)(const struct table *t, struct block_handle h, void *data);
+
+/* Calls `fn` for the blocks that an index block lists, and returns its first result that is not 0.
+ * An entry consists of the lengths of the shared and the own part of its key, the own part, and a
+ * block handle. */
+static int table_index_walk(const struct table *t, struct block_handle index, block_fn fn,
+			    void *data)
 {
 	struct buf entries = { 0 };
-	int rc = table_index_read(s, checksum, index, &entries);
-	const uint8_t *at = (const uint8_t *)entries.at, *block;
+	int rc = table_index_read(t->scan, t->checksum, index, &entries);
+	const uint8_t *at = (const uint8_t *)entries.at;
 	const uint8_t *end = rc == OK ? at + entries.bytes : at;
 
 	while (rc == OK && at < end) {
@@ -151,23 +161,17 @@ static int table_index_verify(struct file_scan *s, unsigned checksum, struct blo
 
 		rc = ERR_CORRUPT;
 		if (!varint_get(&at, end, &unused) || !varint_get(&at, end, &key_bytes) ||
-		    (of_meta_blocks && !varint_get(&at, end, &unused)) ||
 		    key_bytes > (uint64_t)(end - at))
 			break;
 		at += key_bytes;
 		if (block_handle_get(&at, end, &h))
-			rc = table_block_read(s, checksum, h, &block);
+			rc = fn(t, h, data);
 	}
 	buf_free(&entries);
 	return rc;
 }
 
-struct table_footer {
-	unsigned checksum;
-	struct block_handle meta, index;
-};
-
-static int table_footer_read(struct file_scan *s, struct table_footer *ret)
+static int table_open(struct file_scan *s, struct table *ret)
 {
 	const uint8_t *footer = NULL;
 	int rc = file_scan_read(s, s->file->bytes - FOOTER_BYTES, FOOTER_BYTES, &footer);
@@ -176,53 +180,139 @@ static int table_footer_read(struct file_scan *s, struct table_footer *ret)
 		return rc;
 	const uint8_t *at = footer + 1, *end = footer + FOOTER_FORMAT_AT;
 
+	ret->scan = s;
 	ret->checksum = footer[0];
 	if ((ret->checksum != CHECKSUM_CRC32C && ret->checksum != CHECKSUM_XXH3) ||
 	    !block_handle_get(&at, end, &ret->meta) || !block_handle_get(&at, end, &ret->index) ||
-	    !are_zeros(at, end) || le32_get(end) != TABLE_FORMAT ||
-	    le64_get(end + 4) != table_magic)
+	    at[-1] == 0 /* a number has grown into the padding */ || !are_zeros(at, end) ||
+	    le32_get(end) != TABLE_FORMAT || le64_get(end + 4) != table_magic)
 		return ERR_CORRUPT;
 	return OK;
 }
 
-int rocks_verify_table(struct file_scan *s)
+/* Calls `fn` for the entries of a meta block or of their index, and returns its first result that
+ * is not 0. Unlike those of other indexes, the entries also have the length of their value. */
+static int meta_block_walk(const struct table *t, struct block_handle h, kv_row_fn fn, void *data)
 {
-	struct table_footer f = { 0 };
-	int rc = table_footer_read(s, &f);
-
-	if (rc == OK)
-		rc = table_index_verify(s, f.checksum, f.meta, true);
-	return rc < 0 ? rc : table_index_verify(s, f.checksum, f.index, false);
-}
-
-/* Calls `fn` for the entries of a meta block or of their index. These share no parts of keys. */
-static int meta_block_walk(struct file_scan *s, unsigned checksum, struct block_handle h,
-			   kv_row_fn fn, void *data)
-{
-	struct buf entries = { 0 };
-	int rc = table_index_read(s, checksum, h, &entries);
+	struct buf entries = { 0 }, key = { 0 };
+	int rc = table_index_read(t->scan, t->checksum, h, &entries);
 	const uint8_t *at = (const uint8_t *)entries.at;
 	const uint8_t *end = rc == OK ? at + entries.bytes : at;
 
 	while (rc == OK && at < end) {
-		uint64_t shared, key, value;
+		uint64_t shared, own, value;
 
-		if (!varint_get(&at, end, &shared) || shared != 0 || !varint_get(&at, end, &key) ||
-		    !varint_get(&at, end, &value) || key > (uint64_t)(end - at) ||
-		    value > (uint64_t)(end - at) - key) {
+		if (!varint_get(&at, end, &shared) || shared > key.bytes ||
+		    !varint_get(&at, end, &own) || !varint_get(&at, end, &value) ||
+		    own > (uint64_t)(end - at) || value > (uint64_t)(end - at) - own) {
 			rc = ERR_CORRUPT;
 			break;
 		}
-		rc = fn(data, span_of(at, key), span_of(at + key, value));
-		at += key + value;
+		key.bytes = shared;
+		buf_put(&key, at, own);
+		rc = fn(data, buf_span(&key), span_of(at + own, value));
+		at += own + value;
 	}
+	buf_free(&key);
 	buf_free(&entries);
 	return rc;
 }
 
+struct meta_search {
+	const struct table *table;
+	struct span prefix;
+	block_fn fn;
+	void *data;
+};
+
+static int on_meta_block(void *data, struct span name, struct span handle)
+{
+	const struct meta_search *m = data;
+	const uint8_t *at = (const uint8_t *)handle.at;
+	struct block_handle h;
+
+	if (name.bytes < m->prefix.bytes || !span_eq(span_of(name.at, m->prefix.bytes), m->prefix))
+		return OK;
+	return block_handle_get(&at, at + handle.bytes, &h) ? m->fn(m->table, h, m->data)
+							    : ERR_CORRUPT;
+}
+
+/* Calls `fn` for the meta blocks whose names begin with the prefix. */
+static int meta_blocks_find(const struct table *t, const char *prefix, block_fn fn, void *data)
+{
+	struct meta_search m = { t, span_str(prefix), fn, data };
+
+	return meta_block_walk(t, t->meta, on_meta_block, &m);
+}
+
+static int verify_block(const struct table *t, struct block_handle h, void *data)
+{
+	const uint8_t *block;
+
+	(void)data;
+	return table_block_read(t->scan, t->checksum, h, &block);
+}
+
+static int verify_listed_blocks(const struct table *t, struct block_handle index, void *data)
+{
+	return table_index_walk(t, index, verify_block, data);
+}
+
+static int on_property(void *data, struct span name, struct span value)
+{
+	bool *is_partitioned = data;
+
+	if (span_eq(name, span_str("rocksdb.block.based.table.index.type")))
+		*is_partitioned =
+			value.bytes == 4 && le32_get((const uint8_t *)value.at) == INDEX_TWO_LEVELS;
+	return OK;
+}
+
+static int read_index_type(const struct table *t, struct block_handle properties, void *data)
+{
+	return meta_block_walk(t, properties, on_property, data);
+}
+
+int rocks_verify_table(struct file_scan *s)
+{
+	struct table t = { 0 };
+	bool is_partitioned = false;
+	int rc = table_open(s, &t);
+
+	if (rc == OK)
+		rc = meta_blocks_find(&t, "", verify_block, NULL);
+	if (rc == OK)
+		rc = meta_blocks_find(&t, partitioned_filter, verify_listed_blocks, NULL);
+	if (rc == OK)
+		rc = meta_blocks_find(&t, "rocksdb.properties", read_index_type, &is_partitioned);
+	if (rc < 0)
+		return rc;
+	return table_index_walk(&t, t.index, is_partitioned ? verify_listed_blocks : verify_block,
+				NULL);
+}
+
+static int includes_offset(const struct table *t, struct block_handle h, void *data)
+{
+	const uint64_t *offset = data;
+
+	(void)t;
+	return *offset >= h.offset && *offset - h.offset < h.bytes + TRAILER_BYTES;
+}
+
+static int lists_offset(const struct table *t, struct block_handle index, void *data)
+{
+	return table_index_walk(t, index, includes_offset, data);
+}
+
+bool rocks_table_has_filter_at(struct file_scan *s, uint64_t offset)
+{
+	struct table t = { 0 };
+
+	return table_open(s, &t) == OK &&
+	       meta_blocks_find(&t, partitioned_filter, lists_offset, &offset) > 0;
+}
+
 struct tombstone_walk {
-	struct file_scan *scan;
-	unsigned checksum;
 	kv_row_fn fn;
 	void *data;
 };
@@ -236,26 +326,18 @@ static int on_tombstone(void *data, struct span start, struct span end)
 	return w->fn(w->data, span_of(start.at, start.bytes - KEY_SEQUENCE_BYTES), end);
 }
 
-static int on_meta_block(void *data, struct span name, struct span handle)
+static int walk_tombstones(const struct table *t, struct block_handle h, void *data)
 {
-	struct tombstone_walk *w = data;
-	const uint8_t *at = (const uint8_t *)handle.at;
-	struct block_handle h;
-
-	if (!span_eq(name, span_str("rocksdb.range_del")))
-		return OK;
-	if (!block_handle_get(&at, at + handle.bytes, &h))
-		return ERR_CORRUPT;
-	return meta_block_walk(w->scan, w->checksum, h, on_tombstone, w);
+	return meta_block_walk(t, h, on_tombstone, data);
 }
 
 int rocks_table_tombstones(struct file_scan *s, kv_row_fn fn, void *data)
 {
-	struct table_footer f = { 0 };
-	int rc = table_footer_read(s, &f);
-	struct tombstone_walk w = { s, f.checksum, fn, data };
+	struct tombstone_walk w = { fn, data };
+	struct table t = { 0 };
+	int rc = table_open(s, &t);
 
-	return rc < 0 ? rc : meta_block_walk(s, f.checksum, f.meta, on_meta_block, &w);
+	return rc < 0 ? rc : meta_blocks_find(&t, "rocksdb.range_del", walk_tombstones, &w);
 }
 
 /* ---- blob files ---- */
