@@ -153,7 +153,9 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	n->partition_count = n->db->identity.partitions;
 	n->renumber_wanted = renumber_wanted_open(o->db.dir, n->partition_count);
 	if (o->cluster != NULL) {
-		n->snapshot_bounds.bandwidth = o->cluster->snapshot_bytes_per_second;
+		uint64_t bandwidth = o->cluster->snapshot_bytes_per_second;
+
+		n->snapshot_bounds.bandwidth = bandwidth != 0 ? bandwidth : PACE_FIRST_BYTES;
 		n->sent_chunks = sent_chunks_new();
 		n->pack_probes = pack_probes_new(n->db->objects);
 	}

@@ -7,6 +7,7 @@
 #include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
+#include "replication/partition/snapshot_bandwidth.h"
 #include "replication/partition/streams.h"
 #include "storage/base/clock.h"
 #include "storage/base/fine_timer.h"
@@ -125,6 +126,7 @@ static void replica_tick(void *data)
 
 	each(o, partition_replica_tick);
 	each(o, partition_avoid_blocked_lanes);
+	snapshot_bandwidth_tick(o);
 }
 
 void owner_meet_peers(struct owner *o)

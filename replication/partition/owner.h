@@ -50,7 +50,8 @@ struct owner {
 	struct loop_timer *tick;
 	struct loop_timer *replica_tick; /* NULL: the node is alone */
 	struct company company;
-	struct disk_news disk; /* the first loop's */
+	uint64_t commits, commit_ms; /* the batches since the last replica tick, and their time */
+	struct disk_news disk;       /* the first loop's */
 };
 
 struct owner *owner_new(struct node *n, struct loop *l);

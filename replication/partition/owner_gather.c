@@ -43,6 +43,8 @@ void owner_answered(struct owner *o, const struct batch *b, uint32_t waiting)
 	c->gather.flying -= b->op_count;
 	if (c->timer == NULL)
 		return;
+	o->commits += b->op_count > 0;
+	o->commit_ms += b->op_count > 0 ? owner_now_ms(o) - b->came_ms : 0;
 	gather_answered(&c->gather, b->op_count, waiting + c->held_ops,
 			(owner_now_ms(o) - b->came_ms) * 1000, clock_boot_ns() / 1000);
 	if (c->held != NULL)

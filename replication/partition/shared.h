@@ -8,6 +8,7 @@
 #include "proto/read.pb-c.h"
 #include "replication/coordinator/coordinator.h"
 #include "replication/partition/janitor.h"
+#include "replication/snapshot/snapshot_pace.h"
 #include "replication/snapshot/snapshot_work.h"
 #include "replication/transport/seal.h"
 #include "storage/base/features.h"
@@ -54,12 +55,12 @@ struct node_cluster_options {
 	uint16_t control_port, bulk_port, heartbeat_port; /* 0: one that is free (tests) */
 	const char *zone;                                 /* may be NULL */
 	unsigned min_insync;
-	unsigned copies;           /* of each partition */
-	bool strict;               /* reads never go by the lease alone */
-	uint64_t replace_after_ms; /* 0: NODE_GONE_SECONDS */
-	bool replaces_by_address;  /* D7 */
-	uint64_t snapshot_bytes_per_second;
-	struct metrics *metrics; /* may be NULL */
+	unsigned copies;                    /* of each partition */
+	bool strict;                        /* reads never go by the lease alone */
+	uint64_t replace_after_ms;          /* 0: NODE_GONE_SECONDS */
+	bool replaces_by_address;           /* D7 */
+	uint64_t snapshot_bytes_per_second; /* 0: what clients leave (snapshot_pace.h) */
+	struct metrics *metrics;            /* may be NULL */
 
 	/* A secret of this node's, that becomes the cluster's if it has none; and the one that it
 	 * has. Thread: loop 0. */
@@ -140,6 +141,7 @@ struct node {
 	struct packer *packer;
 	struct pack_probes *pack_probes; /* NULL: it is alone */
 	struct snapshot_bounds snapshot_bounds;
+	struct snapshot_pace snapshot_pace; /* loop 0's */
 	struct renumber_wanted *renumber_wanted;
 	struct last_run *last_run; /* NULL: it is alone */
 	struct eraser *eraser;     /* the server's; may be NULL */

@@ -9,17 +9,18 @@ bool snapshot_bounds_take(struct snapshot_bounds *b, uint64_t bytes, uint64_t no
 {
 	uint64_t until = atomic_load(&b->paced_ns);
 	uint64_t burst_ns = REPLICA_TICK_MILLISECONDS * UINT64_C(1000000);
-	uint64_t after;
+	uint64_t after, bandwidth = atomic_load(&b->bandwidth);
 
-	if (b->bandwidth == 0)
+	if (bandwidth == 0)
 		return true;
 	do {
 		uint64_t from = until + burst_ns < now_ns ? now_ns - burst_ns : until;
 
 		if (from > now_ns)
 			return false;
-		after = from + bytes * UINT64_C(1000000000) / b->bandwidth;
+		after = from + bytes * UINT64_C(1000000000) / bandwidth;
 	} while (!atomic_compare_exchange_weak(&b->paced_ns, &until, after));
+	atomic_fetch_add(&b->sent_bytes, bytes);
 	return true;
 }
 

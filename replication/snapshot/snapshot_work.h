@@ -16,9 +16,12 @@ struct transport_message;
 
 /* The node's, shared by all its transfers. {0}, and then the bandwidth. */
 struct snapshot_bounds {
-	uint64_t bandwidth;         /* bytes a second, sent; 0: no bound */
+	_Atomic uint64_t bandwidth; /* bytes a second, sent; 0: no bound */
 	_Atomic uint64_t paced_ns;  /* until when what was sent takes */
 	_Atomic unsigned receiving; /* transfers under way */
+
+	/* The next struct pace_sample. Any loop adds to it, and loop 0 takes it. */
+	_Atomic uint64_t sent_bytes, commits, commit_ms, heartbeat_delay_ms;
 };
 /* May `bytes` more be sent now? Then they count as sent. Thread: any. */
 bool snapshot_bounds_take(struct snapshot_bounds *b, uint64_t bytes, uint64_t now_ns);

@@ -140,6 +140,9 @@ uint64_t heartbeat_silent_since_ms(const struct heartbeat *h, node_id peer);
 /* The send time, in ms of CLOCK_BOOTTIME, of the newest beat that the peer has answered: it heard
  * us, and we heard it. 0: none, or the peer has restarted since. */
 uint64_t heartbeat_answered_ms(const struct heartbeat *h, node_id peer);
+/* Returns by how much beats to the peer currently take longer than at best. Returns 0 for a peer
+ * that has not answered for HEARTBEAT_SILENT_MILLISECONDS. */
+uint64_t heartbeat_delay_ms(const struct heartbeat *h, node_id peer);
 /* It runs in this incarnation, as far as we know. False: it was never met. */
 bool heartbeat_peer_boot(const struct heartbeat *h, node_id peer, struct boot_id *ret);
 /* We are about to stop, and say so from now on, at once for the first time. Silent peers then

@@ -36,7 +36,8 @@ struct heartbeat_peer {
 	_Atomic uint64_t unheard_ms;  /* when it was added; 0 after its first beat */
 	_Atomic uint64_t promised_ms; /* until when we promised */
 	_Atomic uint64_t counted_ms;  /* HB4: of partitions that are not excepted */
-	_Atomic uint64_t *excepted;   /* per partition: counted_ms + 1, or 0: not excepted */
+	_Atomic uint64_t round_trip_ms, best_round_trip_ms; /* as in `state` */
+	_Atomic uint64_t *excepted; /* per partition: counted_ms + 1, or 0: not excepted */
 	/* Per partition, as it says: version << 2 | is its copy gone << 1 | has it stopped; or 0.
 	 */
 	_Atomic uint64_t *named;

@@ -298,6 +298,23 @@ uint64_t heartbeat_answered_ms(const struct heartbeat *h, node_id peer)
 	return p == NULL || !atomic_load(&p->present) ? 0 : atomic_load(&p->counted_ms);
 }
 
+uint64_t heartbeat_delay_ms(const struct heartbeat *h, node_id peer)
+{
+	const struct heartbeat_peer *p = heartbeat_peer_of(h, peer);
+	uint64_t answered = heartbeat_answered_ms(h, peer), now = clock_boot_ms();
+
+	if (answered == 0 || now < answered)
+		return 0;
+	uint64_t last = atomic_load(&p->round_trip_ms), best = atomic_load(&p->best_round_trip_ms);
+	/* The beat after the answered one has been on its way for at least this long. */
+	uint64_t pending = now - MIN(now, answered + HEARTBEAT_MILLISECONDS);
+	uint64_t longest = MAX(last, pending);
+
+	if (now - answered > last + HEARTBEAT_SILENT_MILLISECONDS)
+		return 0;
+	return longest - MIN(longest, best);
+}
+
 bool heartbeat_peer_boot(const struct heartbeat *h, node_id peer, struct boot_id *ret)
 {
 	const struct heartbeat_peer *p = heartbeat_peer_of(h, peer);
@@ -431,6 +448,8 @@ void heartbeat_publish_answer(const struct heartbeat *h, struct heartbeat_peer *
 		g_array_append_val(next, e->partition.v);
 	}
 	atomic_store(&p->counted_ms, p->state.answered_ms);
+	atomic_store(&p->round_trip_ms, p->state.round_trip_ms);
+	atomic_store(&p->best_round_trip_ms, p->state.best_round_trip_ms);
 	replace_entries(p->excepted, &p->excepted_now, next);
 }
 

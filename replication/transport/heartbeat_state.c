@@ -219,9 +219,15 @@ bool heartbeat_state_answer(struct heartbeat_state *s, const struct heartbeat_fr
 	if (f->number <= s->answered || f->number > s->number ||
 	    s->number - f->number >= HEARTBEAT_RECENT_BEATS)
 		return false;
+	bool is_first = s->answered_ms == 0;
+
 	take_exceptions(s, &f->list);
 	s->answered = f->number;
 	s->answered_ms = s->sent_ms[f->number % HEARTBEAT_RECENT_BEATS]; /* HB1 */
+	s->round_trip_ms = now_ms - s->answered_ms;
+	s->best_round_trip_ms += f->number % HEARTBEAT_RECENT_BEATS == 0;
+	if (is_first || s->round_trip_ms < s->best_round_trip_ms)
+		s->best_round_trip_ms = s->round_trip_ms;
 	return true;
 }
 

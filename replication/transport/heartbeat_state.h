@@ -82,6 +82,9 @@ struct heartbeat_state {
 	uint64_t sent_ms[HEARTBEAT_RECENT_BEATS];
 	uint64_t answered; /* number; 0: none */
 	uint64_t answered_ms;
+	uint64_t round_trip_ms; /* of that beat */
+	/* The shortest one. It creeps upwards, because the route to the peer may have changed. */
+	uint64_t best_round_trip_ms;
 	struct heartbeat_exception *excepted;
 	size_t excepted_count;
 	/* The peer's. */

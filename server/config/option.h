@@ -44,7 +44,7 @@ struct option {
 	const char *const *choices; /* NULL-terminated */
 	const char *preset;         /* the default, as one would write it; NULL: none */
 	const char *example;        /* what the example says, if there is no default */
-	const char *zero_word;      /* DURATION: a word that stands for 0; may be NULL */
+	const char *zero_word;      /* of a quantity: a word that stands for 0; may be NULL */
 	const char *prefix;         /* STRING, STRINGS: of each; NULL: any */
 	const char *characters;     /* STRING: which it is made of; NULL: any */
 	/* STRING: what is wrong with it; NULL: nothing. May be NULL; `allowed` says what is right.

@@ -109,8 +109,10 @@ static const struct option rows[] = {
 	  .doc = "Time after which an unreachable node is presumed dead and its partitions are "
 		 "re-replicated to other nodes." },
 	{ "cluster.snapshot-bandwidth", OPTION_SIZE, AT(cluster.snapshot_bytes), .min = 64 * 1024,
-	  .max = (uint64_t)1 << 40, .preset = "64M", .apart = true,
-	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes." },
+	  .max = (uint64_t)1 << 40, .zero_word = "auto", .preset = "64M", .apart = true,
+	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes. "
+		 "With auto, the node raises it until commits or heartbeats are delayed. It "
+		 "yields to clients down to 8M, and further only to keep its leases." },
 	{ "standby.listen", OPTION_LISTENS, AT(standby.listen), .max = 1, .preset = "\"*:7149\"",
 	  .doc = "Address to listen on for the standby. The port opens with the first token. Once "
 		 "a standby has joined, it stays open, so that a promotion notices this site." },
