@@ -281,9 +281,8 @@ struct config {
 	} log;
 
 	struct {
-		uint64_t pages_bytes;
-		uint64_t block_cache_bytes;
-		uint64_t clients_bytes; /* 0: automatic */
+		uint64_t pages_bytes, block_cache_bytes, clients_bytes; /* 0: automatic */
+		uint64_t open_files;                                    /* likewise */
 	} memory;
 
 	struct {

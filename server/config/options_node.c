@@ -40,12 +40,19 @@ static const struct option rows[] = {
 	{ "log.level", OPTION_CHOICE, AT(log.level), .choices = level_choices, .preset = "info",
 	  .reloadable = true, .doc = "The lowest severity that is logged." },
 	{ "memory.pages", OPTION_SIZE, AT(memory.pages_bytes), .min = 1024 * 1024,
-	  .max = (uint64_t)1 << 44, .preset = "512M",
+	  .max = (uint64_t)1 << 44, .zero_word = "auto", .preset = "512M",
 	  .doc = "Memory for the message index (flags, UIDs, mod-sequences) of mailboxes in use: "
-		 "20 bytes per message." },
+		 "20 bytes per message. auto means an eighth of the memory that the process may "
+		 "use." },
 	{ "memory.block-cache", OPTION_SIZE, AT(memory.block_cache_bytes), .min = 1024 * 1024,
-	  .max = (uint64_t)1 << 44, .preset = "256M",
-	  .doc = "Size of the RocksDB block cache, for index rows and small messages." },
+	  .max = (uint64_t)1 << 44, .zero_word = "auto", .preset = "256M",
+	  .doc = "Size of the RocksDB block cache, for index rows and small messages. auto means "
+		 "an eighth of the memory that the process may use." },
+	{ "memory.open-files", OPTION_NUMBER, AT(memory.open_files), .min = 64, .max = 1 << 20,
+	  .zero_word = "auto", .preset = "1024",
+	  .doc = "Number of files in state/ that stay open. Reopening one reads its index and its "
+		 "filter. auto means as many as the limit on open files leaves at the start, after "
+		 "limits.connections and a reserve, but at most 4,096 per GiB of memory." },
 	{ "memory.clients", OPTION_SIZE, AT(memory.clients_bytes), .max = (uint64_t)1 << 44,
 	  .preset = "0", .reloadable = true,
 	  .doc = "Memory for the unfinished commands and unread responses of all clients. When "

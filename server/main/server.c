@@ -24,6 +24,7 @@
 #include "server/jobs/share_sweep.h"
 #include "server/keys/domain_keys.h"
 #include "server/lmtp/lmtp.h"
+#include "server/main/cache_sizes.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
 #include "server/main/encryption.h"
@@ -188,15 +189,17 @@ static int open_node(struct server *s)
 	read_new_folders(s);
 	/* Among others each change passes a dozen threads, on several nodes. */
 	thread_be_patient(c->cluster.is_there);
+	struct cache_sizes sizes = cache_sizes_of(c);
 	struct node_options o = {
 		.db = { .dir = c->data,
 			.partitions = (unsigned)c->partitions,
-			.cache_bytes = (size_t)c->memory.block_cache_bytes,
+			.cache_bytes = sizes.block_cache_bytes,
+			.open_files = sizes.open_files,
 			.cores = s->loop_count,
 			.objects = s->objects,
 			.index = c->search.index ? DB_INDEX_KEPT_UP : DB_INDEX_REMOVED },
 		.readers = (unsigned)c->readers,
-		.pages_bytes = (size_t)c->memory.pages_bytes,
+		.pages_bytes = sizes.pages_bytes,
 		.route_remote = s->options.route_remote,
 		.lossy = s->options.lossy,
 		.accept_loss = s->options.accept_loss,

@@ -4,6 +4,7 @@
 #include "server/admin/operation.h"
 #include "server/admin/routes/open_pages.h"
 #include "server/admin/routes/scrub_route.h"
+#include "server/main/cache_sizes.h"
 #include "server/main/cold_setup.h"
 #include "server/main/encryption.h"
 #include "server/main/secret.h"
@@ -303,8 +304,10 @@ static void open_maintenance(struct standby_server *s)
 static int open_copy(struct standby_server *s, struct buf *why)
 {
 	const struct config *c = s->config;
+	const struct cache_sizes sizes = cache_sizes_of(c);
 	const struct db_options o = { .dir = c->data,
-				      .cache_bytes = (size_t)c->memory.block_cache_bytes,
+				      .cache_bytes = sizes.block_cache_bytes,
+				      .open_files = sizes.open_files,
 				      .cores = c->loops > 0 ? (unsigned)c->loops : cpus_allowed(),
 				      .must_exist = true,
 				      .has_replicas = true,

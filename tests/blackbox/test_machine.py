@@ -40,12 +40,13 @@ def test_what_is_written_into_the_configuration_is_in_effect(config, tmp_path):
     c.set_etcd_urls(["https://10.0.0.1:7147", "https://10.0.0.2:7147"])
     assert c.etcd_urls() == ["https://10.0.0.1:7147", "https://10.0.0.2:7147"]
     assert c.value("cluster.zone") == "rack-7" and c.advertise() == "db1.example.org"
+    assert c.value("cluster.snapshot-bandwidth") == "auto"
     assert c.value("cluster.min-insync") == "2" and c.listens("imap") == "127.0.0.1:1143"
     assert c.value("lmtp.domains") == '["example.org"]'
 
 
 @pytest.mark.parametrize("gib, files, connections", [
-    (1, 1 << 20, 8192), (32, 1 << 20, 262144), (512, 1 << 20, 507904), (32, 65536, 49152),
+    (1, 1 << 20, 8192), (32, 1 << 20, 262144), (512, 1 << 20, 442368), (32, 65536, 40960),
     (32, 4096, 2048)])
 def test_a_new_configuration_allows_the_connections_that_fit(
         tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gib: int, files: int,

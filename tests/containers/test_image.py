@@ -43,6 +43,10 @@ def test_the_defaults_are_those_of_node_init(tmp_path):
     generated.begin("/data")
     wanted = yaml.safe_load(generated.text())
     del wanted["data"], wanted["mta"], wanted["sending"]["relay"], wanted["limits"]["connections"]
+    with open(ROOT + "/ops/containers/options.env") as f:  # A new image must not change these.
+        variables = f.read().splitlines()
+    for option, value in wanted.pop("memory").items():
+        assert "TIDEMARKD_MEMORY_%s=%s" % (option.upper().replace("-", "_"), value) in variables
     with open(ROOT + "/ops/containers/image/tidemarkd.yaml") as f:
         image = yaml.safe_load(f)
     for section, options in wanted.items():

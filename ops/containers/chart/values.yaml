@@ -37,6 +37,11 @@ allow:
 # Further options as variables. An MTA needs these:
 #   TIDEMARKD_MTA_NETWORKS: postfix    # its headless service
 #   TIDEMARKD_SENDING_RELAY: smtp://postfix:25
+# In a new installation, also set resources.limits.memory and these:
+#   TIDEMARKD_MEMORY_PAGES: auto
+#   TIDEMARKD_MEMORY_BLOCK_CACHE: auto
+#   TIDEMARKD_MEMORY_OPEN_FILES: auto
+#   TIDEMARKD_CLUSTER_SNAPSHOT_BANDWIDTH: auto
 env: {}
 # For backups, and for options that name files.
 volumes: []

@@ -34,6 +34,7 @@ x-options: &options
   TIDEMARKD_CLUSTER_KEY: /etc/tidemark/secrets/cluster.key
   TIDEMARKD_CLUSTER_ETCD: http://etcd-0:2379,http://etcd-1:2379,http://etcd-2:2379
   TIDEMARKD_CLUSTER_ETCD_PLAIN_HTTP: "true"
+  TIDEMARKD_CLUSTER_SNAPSHOT_BANDWIDTH: auto
 
 x-mta: &mta
   image: localhost/tidemark-mta:${TAG:-latest}

@@ -23,6 +23,7 @@ auth: {min-password-length: 8, reject-weak-passwords: true}
 # Per account: commands per second, bytes per day. Per IMAP command: its length.
 # The number of connections was derived from this machine's memory and file limit.
 limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}
+memory: {pages: auto, block-cache: auto, open-files: auto}
 # Forwarding and vacation replies need Sieve and the relay, which is your MTA.
 sieve: {enabled: true}
 sending: {relay: "smtp://127.0.0.1:25", limit-smtp: true, check-from: true, enforce-dmarc: true,
@@ -173,7 +174,7 @@ class Configuration:
                    ("bind", advertise if is_address else "*"), ("advertise", advertise),
                    ("control-port", CONTROL_PORT), ("bulk-port", CONTROL_PORT + 1),
                    ("heartbeat-port", CONTROL_PORT + 2),
-                   ("min-insync", MIN_INSYNC)]
+                   ("min-insync", MIN_INSYNC), ("snapshot-bandwidth", "auto")]
         if zone:
             options.append(("zone", zone))
         self.add("cluster:\n" + "".join("  %s: %s\n" % (k, quoted(v)) for k, v in options))

@@ -11,6 +11,7 @@ SERVICE_FILES = 524288  # LimitNOFILE in tidemarkd.service
 # About 4,096 each for push services (two sockets while connecting), the relay's queue, the console
 # and admin listeners, and storage with the links to other nodes.
 RESERVED_FILES = 16384
+STORE_PART = 8  # of the limit, which memory.open-files gets in addition
 
 
 def machine_memory(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
@@ -25,7 +26,8 @@ def machine_memory(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
 
 def connections_for(memory: int, files: int = SERVICE_FILES) -> int:
     """Returns the limit for a machine with that many bytes of memory and open files."""
-    return min(memory // MEMORY_PER_CONNECTION, max(files - RESERVED_FILES, files // 2))
+    left = files - RESERVED_FILES - files // STORE_PART
+    return min(memory // MEMORY_PER_CONNECTION, max(left, files // 2))
 
 
 def connection_limit() -> int:

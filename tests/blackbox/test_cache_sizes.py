@@ -1,0 +1,49 @@
+"""The caches and the open files follow the limits of the process, if the configuration says so."""
+import os
+import re
+import resource
+
+import pytest
+
+from lib.server import Server
+
+pytestmark = pytest.mark.tidemark_only
+AUTO = "memory: {pages: auto, block-cache: auto, open-files: auto}\n"
+RESERVED_FILES, DEFAULT_FILES = 16384, 1024
+
+
+class LimitedServer(Server):
+    files = 0
+
+    def command(self) -> list[str]:
+        return ["prlimit", "--nofile=%d" % self.files, *super().command()]
+
+
+def chosen_sizes(extra: str, files: int) -> tuple[dict[str, int], str]:
+    """Returns the sizes that the server logs, and the options that RocksDB records."""
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < files:
+        pytest.skip("the limit of open files is below %d" % files)
+    server = LimitedServer(extra="partitions: 1\n" + extra)
+    server.files = files
+    try:
+        lines = "".join(line for line in server.start().logs if "cache sizes chosen" in line)
+        state = os.path.join(server.data, "state")
+        with open(os.path.join(state, max(n for n in os.listdir(state) if "OPTIONS" in n))) as f:
+            return {key: int(n) for key, n in re.findall(r" (\w+)=(\d+)\b", lines)}, f.read()
+    finally:
+        server.remove()
+
+
+@pytest.mark.parametrize("connections, more_files", [(1000, 500), (20000, 0)])
+def test_the_store_gets_the_files_that_clients_leave(connections: int, more_files: int) -> None:
+    sizes, options = chosen_sizes(AUTO + "limits: {connections: %d}\n" % connections,
+                                  RESERVED_FILES + 1500)
+    assert sizes["open_files"] == DEFAULT_FILES + more_files
+    assert " max_open_files=%d\n" % sizes["open_files"] in options
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    assert 32 << 20 <= sizes["pages_bytes"] == sizes["block_cache_bytes"] <= memory // 8
+
+
+def test_an_existing_configuration_keeps_its_sizes() -> None:
+    sizes, options = chosen_sizes("", 4096)
+    assert not sizes and " max_open_files=%d\n" % DEFAULT_FILES in options
