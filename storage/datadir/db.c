@@ -122,10 +122,14 @@ static int bulk_of(const struct db_options *o, struct bulk **ret, struct buf *wh
 	return o->read_only ? bulk_open_read_only(path, ret, why) : bulk_open(path, ret, why);
 }
 
-static int state_kv_open(const struct db_options *o, bool may_create, struct kv **ret,
+/* Until the cluster is finalized, an upgraded node may return to its earlier release (D5). */
+static int state_kv_open(struct db *db, const struct db_options *o, bool may_create,
 			 struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
+
+	db->has_whole_indexes = db->identity.clustered && !may_create &&
+				!identity_refuses_older(o->dir, FEATURE_PARTITIONED_TABLES);
 	struct kv_rocksdb_options ko = {
 		.dir = file_join(path, o->dir, "state"),
 		.access = may_create ? ROCKS_CREATE : ROCKS_WRITE,
@@ -134,9 +138,10 @@ static int state_kv_open(const struct db_options *o, bool may_create, struct kv 
 		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, 2),
 		.tolerates_damage = o->tolerates_damage,
 		.ignores_filters = o->ignores_filters,
+		.whole_indexes = db->has_whole_indexes,
 	};
 
-	return kv_rocksdb_open(&ko, ret, why);
+	return kv_rocksdb_open(&ko, &db->state_kv, why);
 }
 
 static int marks_of(struct db *db, const char *dir, struct buf *why)
@@ -250,7 +255,7 @@ static int open_for_writing(struct db *db, const struct db_options *o,
 	if (rc == OK)
 		rc = log_kv_open(o, &db->log_kv, why);
 	if (rc == OK)
-		rc = state_kv_open(o, guard.may_create_state, &db->state_kv, why);
+		rc = state_kv_open(db, o, guard.may_create_state, why);
 	if (rc == OK)
 		rc = bulk_of(o, &db->bulk, why);
 	if (rc == OK && guard.must_keep_bulk) {

@@ -89,6 +89,7 @@ struct db {
 	struct object_stores *objects; /* as in db_options */
 	struct cold_cache *cold;       /* NULL without `objects` */
 	struct bulk_reader *bulk_hold; /* prevents the removal of files from bulk/; or NULL */
+	bool has_whole_indexes;        /* state/ was opened to write the tables of 0.14.0 */
 	int lock_fd;                   /* -1: none */
 	bool stepped; /* no threads: log_step() and flusher_step() are somebody else's (tests/sim)
 		       */

@@ -188,6 +188,15 @@ int identity_refuse_older(const char *dir, enum feature f, struct buf *why)
 	return rc;
 }
 
+bool identity_refuses_older(const char *dir, enum feature f)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+
+	return text_read(file_join(path, dir, "node"), text, sizeof(text)) == OK &&
+	       protocol_has(protocol_in(text), f);
+}
+
 /* ---- damage ---- */
 
 bool identity_is_damaged(const char *dir, const struct db_identity *id, unsigned *protocol)

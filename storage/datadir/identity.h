@@ -32,6 +32,8 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
 /* From now on, releases that do not know the feature refuse this directory, durably. For a
  * node that is open. A running cluster has `finalize` as well. */
 int identity_refuse_older(const char *dir, enum feature f, struct buf *why);
+/* Returns true if identity_refuse_older() has done so. */
+bool identity_refuses_older(const char *dir, enum feature f);
 
 /* Returns true if DIR/node is missing, or no longer contains `id` and at least *protocol as its
  * minimum protocol. Otherwise it raises *protocol to the file's. */

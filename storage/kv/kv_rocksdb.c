@@ -278,22 +278,26 @@ static int verify_copy(struct kv *kv, const struct rocks_inventory *before, stru
 	return rc;
 }
 
+static struct rocks_options options_beside(const struct kv_rocksdb *k, const char *dir)
+{
+	return (struct rocks_options){ .dir = dir,
+				       .cache = k->cache,
+				       .buffer_bytes = k->buffer_bytes,
+				       .threads = k->threads,
+				       .open_files = k->open_files,
+				       .whole_indexes = k->whole_indexes };
+}
+
 static int rocks_reopen(struct kv *kv, struct kv **ret)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
 	struct rocks *r = kv_rocks_enter(k);
 	char dir[PATH_MAX];
 	struct buf why = { 0 };
-	struct rocks_options o = {
-		.dir = dir,
-		.access = ROCKS_WRITE,
-		.cache = k->cache,
-		.buffer_bytes = k->buffer_bytes,
-		.threads = k->threads,
-		.open_files = k->open_files,
-		.still = r->still || atomic_load(&r->broken) == ERR_CORRUPT,
-	};
+	struct rocks_options o = options_beside(k, dir);
 
+	o.access = ROCKS_WRITE;
+	o.still = r->still || atomic_load(&r->broken) == ERR_CORRUPT;
 	(void)snprintf(dir, sizeof(dir), "%s.new", k->dir);
 	struct rocks_inventory before;
 	int rc = has_room(k->dir) ? rocks_inventory_take(kv, &before) : ERR_NO_SPACE;
@@ -317,11 +321,7 @@ static int rocks_create_beside(struct kv *kv, struct kv **ret)
 	struct kv_rocksdb *k = kv_rocks_of(kv);
 	char dir[PATH_MAX];
 	struct buf why = { 0 };
-	struct rocks_options o = { .dir = dir,
-				   .cache = k->cache,
-				   .buffer_bytes = k->buffer_bytes,
-				   .threads = k->threads,
-				   .open_files = k->open_files };
+	struct rocks_options o = options_beside(k, dir);
 
 	(void)snprintf(dir, sizeof(dir), "%s.rebuilt", k->dir);
 	(void)file_remove_tree(dir);
@@ -457,6 +457,7 @@ static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv *
 	k->buffer_bytes = o->buffer_bytes;
 	k->threads = o->threads;
 	k->open_files = o->open_files;
+	k->whole_indexes = o->whole_indexes;
 	k->cache = o->cache;
 	k->beside = beside;
 	k->deleted = true;
@@ -499,6 +500,7 @@ int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct 
 		.open_files = o->open_files,
 		.still = o->ignores_filters && o->access != ROCKS_READ,
 		.ignores_filters = o->ignores_filters,
+		.whole_indexes = o->whole_indexes,
 	};
 
 	int rc = o->access == ROCKS_READ ? OK : rocks_dirs_mend(o->dir);

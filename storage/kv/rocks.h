@@ -92,6 +92,7 @@ struct rocks_options {
 	unsigned open_files;  /* 0: ROCKS_OPEN_FILES */
 	bool still;           /* no compactions */
 	bool ignores_filters; /* RK5; `still` implies it */
+	bool whole_indexes;   /* as in kv_rocksdb_options */
 	bool lenient;         /* open it even if a table is damaged; reads of that table fail */
 };
 

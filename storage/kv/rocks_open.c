@@ -36,21 +36,27 @@ const char *rocks_family_name(unsigned family)
 
 /* Indexes and filters are partitioned, and only their top levels stay in memory. A lookup that
  * misses the cache thus reads a few blocks, however large the table is. */
-static void table_options(rocksdb_cache_t *cache, rocksdb_options_t *o, bool bloom)
+static void partition_metadata(rocksdb_block_based_table_options_t *t, bool bloom)
 {
-	rocksdb_block_based_table_options_t *t = rocksdb_block_based_options_create();
-
-	rocksdb_block_based_options_set_block_cache(t, cache);
-	rocksdb_block_based_options_set_block_size(t, 16 << 10);
-	rocksdb_block_based_options_set_format_version(t, 5);
-	rocksdb_block_based_options_set_cache_index_and_filter_blocks(t, 1);
-	rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(t, 1);
-	rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(t, 1);
 	rocksdb_block_based_options_set_index_type(
 		t, rocksdb_block_based_table_index_type_two_level_index_search);
 	rocksdb_block_based_options_set_partition_filters(t, bloom);
 	rocksdb_block_based_options_set_metadata_block_size(t, METADATA_PARTITION_BYTES);
 	rocksdb_block_based_options_set_pin_top_level_index_and_filter(t, 1);
+}
+
+static void table_options(const struct rocks_options *from, rocksdb_options_t *o, bool bloom)
+{
+	rocksdb_block_based_table_options_t *t = rocksdb_block_based_options_create();
+
+	rocksdb_block_based_options_set_block_cache(t, from->cache);
+	rocksdb_block_based_options_set_block_size(t, 16 << 10);
+	rocksdb_block_based_options_set_format_version(t, 5);
+	rocksdb_block_based_options_set_cache_index_and_filter_blocks(t, 1);
+	rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(t, 1);
+	rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(t, 1);
+	if (!from->whole_indexes)
+		partition_metadata(t, bloom);
 	if (bloom)
 		rocksdb_block_based_options_set_filter_policy(
 			t, rocksdb_filterpolicy_create_bloom_full(10));
@@ -136,7 +142,7 @@ static rocksdb_options_t *family_options(const struct rocks_options *from, int f
 	rocksdb_options_set_disable_auto_compactions(o, from->still);
 	rocksdb_options_set_paranoid_checks(o, !from->lenient);
 	/* Mailboxes are loaded by walking flags; that needs no filter. */
-	table_options(from->cache, o, family != KV_FLAGS && !from->still && !from->ignores_filters);
+	table_options(from, o, family != KV_FLAGS && !from->still && !from->ignores_filters);
 	/* A message that is looked up exists, so the last level needs none either. */
 	rocksdb_options_set_optimize_filters_for_hits(o, family == KV_MESSAGE);
 	if (family == KV_BODY)

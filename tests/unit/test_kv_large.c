@@ -392,6 +392,51 @@ START_TEST(releases_read_each_others_tables)
 }
 END_TEST
 
+/* Writes a table that is larger than all earlier ones. */
+static bool writes_partitioned_table(uint32_t rows)
+{
+	struct db_options o = { .dir = dir };
+	struct buf why = { 0 };
+	struct db *db = NULL;
+
+	ck_assert_int_eq(db_open(&o, &db, &why), OK);
+	kv = db->state_kv;
+	struct kv_batch *b = kv_batch_new(kv);
+	struct key k;
+
+	for (uint32_t i = 0; i < rows; i++)
+		kv_batch_put(b, KV_SMALL,
+			     key_threadref(&k, (struct pgen){ { 0 }, GENERATION_FIRST },
+					   (account_id){ 1 }, i),
+			     span_str("row"));
+	ck_assert_int_eq(kv_write(kv, b, false), OK);
+	ck_assert_int_eq(kv_flush(kv), OK);
+	kv_batch_free(&b);
+	g_autofree char *path = g_strdup_printf("%s/state/%s", dir, largest_table().name);
+	g_autofree char *table = NULL;
+	size_t bytes;
+
+	ck_assert(g_file_get_contents(path, &table, &bytes, NULL));
+	kv = NULL;
+	db_close(&db);
+	return memmem(table, bytes, "partitionedfilter.", strlen("partitionedfilter.")) != NULL;
+}
+
+START_TEST(a_cluster_node_keeps_its_tables_until_it_is_finalized)
+{
+	struct db_identity id = { .cluster = "1b4e28ba-2fa1-41d2-883f-0016d3cca427",
+				  .node = 1,
+				  .partitions = 1 };
+	struct buf why = { 0 };
+
+	ck_assert_int_eq(identity_join(dir, &id, &why), OK);
+	ck_assert(writes_partitioned_table(100)); /* a new store has no earlier release */
+	ck_assert(!writes_partitioned_table(1000));
+	ck_assert_int_eq(identity_refuse_older(dir, FEATURE_PARTITIONED_TABLES, &why), OK);
+	ck_assert(writes_partitioned_table(10000));
+}
+END_TEST
+
 static void make_directory(void)
 {
 	g_strlcpy(dir, "/tmp/test_kv_large.XXXXXX", sizeof(dir));
@@ -419,6 +464,7 @@ int main(void)
 	tcase_add_test(c, a_damaged_filter_costs_no_rows);
 	tcase_add_test(c, a_node_starts_despite_damaged_filters);
 	tcase_add_test(c, releases_read_each_others_tables);
+	tcase_add_test(c, a_cluster_node_keeps_its_tables_until_it_is_finalized);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
 
