@@ -6,11 +6,11 @@ import json
 import os
 import shutil
 
-from tidemark.admin import Admin
 from tidemark.cluster.cold_trial import MARKER
 
 from . import upkeep
 from .cost_report import Json
+from .space_runs import usage_at_rest
 from .systems import TrialSystem
 from .tool import script
 
@@ -27,8 +27,7 @@ def backup_bytes(system: TrialSystem) -> int:
 
 
 def measure_nodes(system: TrialSystem, mail_bytes: int) -> Json:
-    with system.stopped():
-        usages = [upkeep.usage_of(data) for data in system.data_folders()]
+    usages = usage_at_rest(system)
     return {"disk_per_byte": sum(sum(usage.values()) for usage in usages) / mail_bytes,
             "state_per_byte": sum(usage["state"] for usage in usages) / mail_bytes,
             "backup_per_byte": backup_bytes(system) / mail_bytes}
@@ -37,7 +36,7 @@ def measure_nodes(system: TrialSystem, mail_bytes: int) -> Json:
 def pack_all(system: TrialSystem) -> float:
     """Moves the mail into a store, and returns its size there."""
     def total(name: str) -> float:
-        return sum(upkeep.metric(Admin(node["admin"]), name) for node in system.nodes)
+        return upkeep.metric_sum(system.nodes, name)
 
     def sizes() -> tuple[float, float]:
         return total("tidemark_cold_bytes"), total("tidemark_bulk_bytes")

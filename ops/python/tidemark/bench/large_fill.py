@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import os
 import random
-import shutil
 import tempfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -23,10 +22,10 @@ from . import client, mail
 from .cold_node import disk_bytes
 from .large_node import LargeNode
 from .tool import Failed
+from .upkeep import NODE_BYTES, require_space
 
 FOLDER, MARKER = "tidemark-large", "created-by-bench-large"
 CLIENTS = 4
-NODE_BYTES = 600 << 20  # the log, the reserve, and files that await their compaction
 SCRATCH_FACTOR = 1.5  # a backup, a standby or a rebuild, relative to the node
 
 
@@ -112,9 +111,7 @@ def check_space(parent: str, fills: list[Fill], needs_scratch: bool) -> None:
     needed = needs_scratch * SCRATCH_FACTOR * max(sizes) + sum(
         max(size - disk_bytes(os.path.join(parent, FOLDER, fill.name)), 0)
         for fill, size in zip(fills, sizes))
-    if needed > (free := shutil.disk_usage(parent).free):
-        raise Failed("this run needs %.1f GB more in %s, but only %.1f GB are free" %
-                     (needed / 1e9, parent, free / 1e9))
+    require_space(parent, needed)
 
 
 @contextlib.contextmanager

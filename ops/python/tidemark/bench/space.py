@@ -17,10 +17,11 @@ from .space_report import report
 from .space_runs import ACCOUNTS, LARGE_BYTES, Trial
 from .systems import TrialSystem
 from .tool import Failed, say
+from .upkeep import NODE_BYTES, require_space
 
 MESSAGES_MAX = 1000
 ROUNDS = 5
-SPACE_FACTOR, NODE_BYTES = 2, 600 << 20  # a node may hold its mail twice, and its log
+SPACE_FACTOR = 2  # a node may hold its mail twice
 
 
 def measure_zstd(sizes: list[int], parent: str) -> Json:
@@ -61,10 +62,8 @@ def main(o: argparse.Namespace) -> int:
     builds, nodes = parse_builds(o.builds), int(o.nodes)
     if not shutil.which("zstd"):
         raise Failed("the program zstd is missing; install it")
-    needed = len(builds) * (nodes + 1) * (
-        NODE_BYTES + SPACE_FACTOR * ACCOUNTS * o.messages * mail.MEAN_BYTES)
-    if needed > shutil.disk_usage(o.data).free:
-        raise Failed("this run needs %.1f GB in %s" % (needed / 1e9, o.data))
+    require_space(o.data, len(builds) * (nodes + 1) * (
+        NODE_BYTES + SPACE_FACTOR * ACCOUNTS * o.messages * mail.MEAN_BYTES))
     os.makedirs(o.out, exist_ok=True)
     ports = 10 * (nodes + 2)  # with etcd and a replacement
     first = free_ports(len(builds) * ports)

@@ -4,6 +4,7 @@ from __future__ import annotations
 import statistics
 
 from .cost_report import Json, number, table
+from .space_runs import ACCOUNTS
 
 SWEEPER = "bulk-sweeper"  # the thread that compresses
 STAGES = {"settled": "Disk per byte of mail", "erased": "The same after an erasure",
@@ -22,7 +23,7 @@ def disk_rows(line: Json) -> dict[str, str]:
 def erasure_rows(line: Json) -> dict[str, str]:
     rows = {}
     for count, cost in line["erasures"].items():
-        what = "Erasing %s of 256 accounts: " % count
+        what = "Erasing %s of %d accounts: " % (count, ACCOUNTS)
         rows[what + "bulk/ replaced/added"] = "%.1f%%/%.1f%%" % (100 * cost["replaced"],
                                                                  100 * cost["added"])
         rows[what + "MB written/seconds/CPU seconds"] = "/".join(map(

@@ -104,11 +104,8 @@ class Trial:
     def erase(self, count: int) -> None:
         """Records the cost for a node. Files never change, so a backup adds the new ones."""
         def written() -> float:
-            return sum(upkeep.metric(Admin(node["admin"]),
-                                     "tidemark_erasure_written_bytes_total")
-                       for node in self.system.nodes)
+            return upkeep.metric_sum(self.system.nodes, "tidemark_erasure_written_bytes_total")
         accounts, nodes = self.rng.sample(list(self.stored), count), len(self.system.nodes)
-        upkeep.settle(self.system.nodes)
         old, began, cpu_us, written_bytes = (self.chunk_files(), time.monotonic(), self.cpu_us(),
                                              written())
         upkeep.erase(self.system.admin, list(map(self.system.name_of, accounts)))

@@ -16,6 +16,7 @@ from .cost_runs import POLL_SECONDS, is_busy
 from .meter import Reading, process_cpu_us, threads_of
 from .tool import Failed
 
+NODE_BYTES = 600 << 20  # the log, the reserve, and files that await their compaction
 STALL_SECONDS = 1800
 QUIET_SECONDS = 2
 POLL_SHARE, POLL_MAX_SECONDS = 0.02, 5  # polls become rarer, because they cost CPU time too
@@ -30,6 +31,10 @@ DAMAGE_ATTEMPTS = 5
 
 def metric(admin: Admin, name: str) -> float:
     return value(parse(admin.text("GET", "/metrics")), name)
+
+
+def metric_sum(nodes: Sequence[Node], name: str) -> float:
+    return sum(metric(Admin(node["admin"]), name) for node in nodes)
 
 
 def read_process(node: Node) -> Reading:
@@ -76,6 +81,12 @@ def settle(nodes: Sequence[Node], quiet_seconds: float = QUIET_SECONDS,
             return backlogs if any(backlogs) else since  # a busy node makes progress
         return max(since + max(quiet_seconds, *delays) - time.monotonic(), 0)
     wait_while(pending, "the background work")
+
+
+def require_space(folder: str, needed: float) -> None:
+    if needed > (free := shutil.disk_usage(folder).free):
+        raise Failed("this run needs %.1f GB more in %s, but only %.1f GB are free" %
+                     (needed / 1e9, folder, free / 1e9))
 
 
 def files_in(data: str, *patterns: str) -> list[str]:
