@@ -66,20 +66,23 @@ def wait_while(pending: Callable[[], object], what: str) -> None:
 
 def settle(nodes: Sequence[Node], quiet_seconds: float = QUIET_SECONDS,
            watched: Callable[[], object] = tuple) -> None:
-    """Waits until all mail is written, indexed and compressed, and then until the nodes have been
-    idle and `watched` has not changed for `quiet_seconds`."""
-    readings, seen, since = list(map(read_process, nodes)), watched(), time.monotonic()
+    """Waits until all mail is written, indexed and compressed, until `watched` has not changed for
+    `quiet_seconds`, and until the nodes are idle. Periodic work, such as a scrub, prolongs only the
+    last of these waits."""
+    readings, seen = list(map(read_process, nodes)), watched()
+    changed = busy = time.monotonic()
 
     def pending() -> object:
-        nonlocal readings, seen, since
+        nonlocal readings, seen, changed, busy
         before, readings = readings, list(map(read_process, nodes))
         earlier, seen = seen, watched()
         backlogs, delays = zip(*map(backlog_of, nodes))
-        if any(backlogs) or seen != earlier or \
-                any(is_busy(now.since(then)) for now, then in zip(readings, before)):
-            since = time.monotonic()
-            return backlogs if any(backlogs) else since  # a busy node makes progress
-        return max(since + max(quiet_seconds, *delays) - time.monotonic(), 0)
+        if any(backlogs) or seen != earlier:
+            changed = time.monotonic()
+        if any(is_busy(now.since(then)) for now, then in zip(readings, before)):
+            busy = time.monotonic()
+        end = max(changed + max(quiet_seconds, *delays), busy + QUIET_SECONDS)
+        return backlogs if any(backlogs) else max(end - time.monotonic(), 0)
     wait_while(pending, "the background work")
 
 
