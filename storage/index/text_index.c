@@ -90,7 +90,8 @@ static int open_store(const char *dir, struct kv **ret)
 	struct kv_rocksdb_options o = { .dir = dir,
 					.cache_bytes = INDEX_CACHE_BYTES,
 					.buffer_bytes = INDEX_BUFFER_BYTES,
-					.threads = 1 };
+					.threads = 1,
+					.uses_zstd = true };
 	struct buf why = { 0 };
 	int rc = kv_rocksdb_open(&o, ret, &why);
 

@@ -13,7 +13,7 @@ struct kv_rocksdb {
 	char *dir;
 	size_t buffer_bytes;
 	unsigned threads, open_files;
-	bool tolerates_damage, whole_indexes;
+	bool tolerates_damage, uses_zstd, whole_indexes;
 	bool owns_cache;
 	bool beside; /* opened by kv_reopen(), with the other one's cache */
 	rocksdb_cache_t *cache;

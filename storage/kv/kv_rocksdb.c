@@ -285,6 +285,7 @@ static struct rocks_options options_beside(const struct kv_rocksdb *k, const cha
 				       .buffer_bytes = k->buffer_bytes,
 				       .threads = k->threads,
 				       .open_files = k->open_files,
+				       .uses_zstd = k->uses_zstd,
 				       .whole_indexes = k->whole_indexes };
 }
 
@@ -457,6 +458,7 @@ static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv *
 	k->buffer_bytes = o->buffer_bytes;
 	k->threads = o->threads;
 	k->open_files = o->open_files;
+	k->uses_zstd = o->uses_zstd;
 	k->whole_indexes = o->whole_indexes;
 	k->cache = o->cache;
 	k->beside = beside;
@@ -500,6 +502,7 @@ int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct 
 		.open_files = o->open_files,
 		.still = o->ignores_filters && o->access != ROCKS_READ,
 		.ignores_filters = o->ignores_filters,
+		.uses_zstd = o->uses_zstd,
 		.whole_indexes = o->whole_indexes,
 	};
 

@@ -24,6 +24,7 @@ struct kv_rocksdb_options {
 	unsigned threads;      /* for flushes and compactions */
 	bool tolerates_damage; /* open it even if a table is damaged, but without compactions */
 	bool ignores_filters;  /* RK5; a store that is written then makes no compactions */
+	bool uses_zstd;        /* for the tables' rows instead of LZ4, which is faster */
 	bool whole_indexes; /* write tables as 0.14.0 does, which cannot verify partitioned ones */
 };
 

@@ -89,11 +89,11 @@ struct rocks_options {
 	rocksdb_cache_t *cache;
 	size_t buffer_bytes; /* 0: as state/ */
 	unsigned threads;
-	unsigned open_files;  /* 0: ROCKS_OPEN_FILES */
-	bool still;           /* no compactions */
-	bool ignores_filters; /* RK5; `still` implies it */
-	bool whole_indexes;   /* as in kv_rocksdb_options */
-	bool lenient;         /* open it even if a table is damaged; reads of that table fail */
+	unsigned open_files;           /* 0: ROCKS_OPEN_FILES */
+	bool still;                    /* no compactions */
+	bool ignores_filters;          /* RK5; `still` implies it */
+	bool uses_zstd, whole_indexes; /* as in kv_rocksdb_options */
+	bool lenient; /* open it even if a table is damaged; reads of that table fail */
 };
 
 const char *rocks_family_name(unsigned family);

@@ -23,6 +23,10 @@ enum { METADATA_PARTITION_BYTES = 4 << 10 };
 /* RocksDB uses one in so many background jobs for flushes, and the rest for compactions. */
 enum { JOBS_PER_FLUSH = 4 };
 
+/* The verification of a table reads its index, and knows only LZ4 (rocks_verify.c). */
+static const char zstd_options[] = "compression=kZSTD;compression_opts={level=1};"
+				   "block_based_table_factory={enable_index_compression=false}";
+
 static _Atomic unsigned flush_threads;
 
 static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "flags",
@@ -64,15 +68,15 @@ static void table_options(const struct rocks_options *from, rocksdb_options_t *o
 	rocksdb_block_based_options_destroy(t);
 }
 
-/* For what the C API has no function. */
-static rocksdb_options_t *options_of(const char *text)
+/* For what the C API has no function. Destroys `base`. */
+static rocksdb_options_t *options_with(rocksdb_options_t *base, const char *text)
 {
-	rocksdb_options_t *none = rocksdb_options_create(), *o = rocksdb_options_create();
+	rocksdb_options_t *o = rocksdb_options_create();
 	char *err = NULL;
 
-	rocksdb_get_options_from_string(none, text, o, &err);
+	rocksdb_get_options_from_string(base, text, o, &err);
 	assert(err == NULL);
-	rocksdb_options_destroy(none);
+	rocksdb_options_destroy(base);
 	return o;
 }
 
@@ -92,7 +96,7 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 		       filter ? "memtable_whole_key_filtering=true;"
 				"memtable_prefix_bloom_size_ratio=0.02"
 			      : "");
-	rocksdb_options_t *o = options_of(text);
+	rocksdb_options_t *o = options_with(rocksdb_options_create(), text);
 
 	rocksdb_options_set_create_missing_column_families(o, 1);
 	rocksdb_options_set_max_background_jobs(o, (int)threads);
@@ -147,7 +151,7 @@ static rocksdb_options_t *family_options(const struct rocks_options *from, int f
 	rocksdb_options_set_optimize_filters_for_hits(o, family == KV_MESSAGE);
 	if (family == KV_BODY)
 		body_options(from->cache, o);
-	return o;
+	return from->uses_zstd ? options_with(o, zstd_options) : o;
 }
 
 static void options_free(struct rocks *r)

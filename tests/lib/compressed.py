@@ -21,7 +21,8 @@ AS_RELEASED = {"TIDEMARK_PROTOCOL": "10", "TIDEMARK_BULK_FILE_BYTES": str(256 <<
                "TIDEMARK_UNFLUSHED_SECONDS": "2"}
 
 MAGIC = re.compile(re.escape(bytes.fromhex("5d2a4d18")))
-FIXED_BYTES, CHUNK_MAX_BYTES = 32, 192 << 10
+FRAME_MAGIC = re.compile(re.escape(bytes.fromhex("28b52ffd")))
+FIXED_BYTES, CHUNK_MAX_BYTES, BLOCK_MAX_BYTES = 32, 192 << 10, 4 << 20
 LIMIT_SECONDS = 180
 
 
@@ -36,6 +37,7 @@ class Record(NamedTuple):
 def libraries() -> tuple[ctypes.CDLL, ctypes.CDLL]:
     zstd, xxhash = ctypes.CDLL("libzstd.so.1"), ctypes.CDLL("libxxhash.so.0")
     zstd.ZSTD_decompress.restype, xxhash.XXH3_64bits.restype = ctypes.c_size_t, ctypes.c_uint64
+    zstd.ZSTD_findFrameCompressedSize.restype = ctypes.c_size_t
     return zstd, xxhash
 
 
@@ -56,6 +58,20 @@ def records(data: bytes) -> Iterator[Record]:
 
 def plain(data: bytes) -> bytes:
     return b"".join(record.chunk for record in records(data))
+
+
+def table_blocks(data: bytes) -> bytes:
+    """Returns the contents of the zstd frames in a table of the search index."""
+    zstd, found, block = libraries()[0], [], ctypes.create_string_buffer(BLOCK_MAX_BYTES)
+    for match in FRAME_MAGIC.finditer(data):
+        frame = data[match.start():match.start() + BLOCK_MAX_BYTES]
+        size = zstd.ZSTD_findFrameCompressedSize(frame, ctypes.c_size_t(len(frame)))
+        if size <= len(frame):
+            length = zstd.ZSTD_decompress(block, ctypes.c_size_t(len(block)), frame,
+                                          ctypes.c_size_t(size))
+            if length <= len(block):
+                found.append(ctypes.string_at(block, length))
+    return b"".join(found)
 
 
 def offset_of(data: bytes, text: bytes) -> int:

@@ -29,8 +29,8 @@ def find(folder, markers):
 
     LZ4 stores the first occurrence of a random text literally, except for the few letters that
     happen to repeat earlier ones. A marker therefore counts as found if any quarter of it is. The
-    records of compressed files are decompressed. The tests check that this search finds each marker
-    before it is erased."""
+    records of compressed files and the blocks of the search index are decompressed. The tests check
+    that this search finds each marker before it is erased."""
     found = {}
     for where, _, names in os.walk(folder):
         for path in (os.path.join(where, name) for name in names if name != "reserve"):
@@ -39,7 +39,8 @@ def find(folder, markers):
                     data = f.read()
             except FileNotFoundError:
                 continue
-            data = (data + compressed.plain(data)).lower()
+            blocks = compressed.table_blocks(data) if path.endswith(".sst") else b""
+            data = (data + compressed.plain(data) + blocks).lower()
             for kind, text in markers.items():
                 if any(text[i:i + PIECE].encode() in data for i in range(0, len(text), PIECE)):
                     found.setdefault(kind, []).append(os.path.relpath(path, folder))

@@ -392,6 +392,24 @@ START_TEST(releases_read_each_others_tables)
 }
 END_TEST
 
+START_TEST(tables_with_zstd_are_verified)
+{
+	reopen((struct kv_rocksdb_options){ 0 });
+	fill(ROWS);
+	uint64_t lz4_bytes = largest_table().bytes;
+
+	reopen((struct kv_rocksdb_options){ .uses_zstd = true });
+	fill(ROWS);
+	struct kv_file table = largest_table();
+
+	ck_assert_uint_lt(table.bytes, lz4_bytes);
+	ck_assert_int_eq(count_rows(0, 2 * ROWS), ROWS);
+	ck_assert_int_eq(kv_file_verify(dir, &table, kv_pacer_unlimited()), OK);
+	flip_bit(&table, table.bytes / 2);
+	ck_assert_int_eq(kv_file_verify(dir, &table, kv_pacer_unlimited()), ERR_CORRUPT);
+}
+END_TEST
+
 /* Writes a table that is larger than all earlier ones. */
 static bool writes_partitioned_table(uint32_t rows)
 {
@@ -464,6 +482,7 @@ int main(void)
 	tcase_add_test(c, a_damaged_filter_costs_no_rows);
 	tcase_add_test(c, a_node_starts_despite_damaged_filters);
 	tcase_add_test(c, releases_read_each_others_tables);
+	tcase_add_test(c, tables_with_zstd_are_verified);
 	tcase_add_test(c, a_cluster_node_keeps_its_tables_until_it_is_finalized);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
