@@ -56,8 +56,12 @@ class Run:
 
 
 def for_all(function: Callable[[T], R], items: list[T]) -> list[R]:
-    with concurrent.futures.ThreadPoolExecutor(len(items)) as pool:
-        return list(pool.map(function, items))
+    """An interrupt does not wait for the threads, which end when their servers are stopped."""
+    pool = concurrent.futures.ThreadPoolExecutor(len(items))
+    futures = [pool.submit(function, item) for item in items]
+    pool.shutdown(wait=False)
+    concurrent.futures.wait(futures)
+    return [future.result() for future in futures]
 
 
 def is_busy(used: Reading) -> bool:
