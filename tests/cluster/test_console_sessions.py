@@ -10,6 +10,7 @@ from lib.authenticator import enroll
 from lib.cold_commands import health_problems
 from lib.consolec import Console
 from lib.waiting import wait_until
+from tidemark.node.cluster_secret import replace_secret
 
 
 def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
@@ -42,6 +43,18 @@ def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
     cluster.start(victim)
     wait_until(lambda: other.status("GET", "/session") == 200)
     wait_until(lambda: support.status("GET", "/session") == 401)
+
+
+def test_the_new_secret_of_a_lock_out_ends_all_sessions(cluster):
+    account = cluster.account()
+    old = Console(cluster.port(1, "console")).login(account.name, account.password)
+    uuid = cluster.admin(1).checked("GET", "/cluster")["cluster"]
+    for node in cluster.ids():
+        replace_secret(cluster.etcd(), uuid, cluster.data(node), "2 new")
+    new = Console(old.port).login(account.name, account.password)
+    for node in cluster.ids():
+        assert not old.copy(cluster.port(node, "console")).is_signed_in()
+        assert new.copy(cluster.port(node, "console")).is_signed_in()
 
 
 def test_codes_are_used_and_counted_in_the_whole_cluster(cluster):

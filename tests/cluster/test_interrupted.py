@@ -181,7 +181,7 @@ def test_a_lost_node_takes_no_member_of_etcd_from_its_successor(tmp_path, comman
         {"id": 4, "address": "10.0.0.%d:7143" % (2 if replaced else 4), "state": "member"}]}))
     m.run(command, """
 from tidemark.node import lock_out
-lock_out.invite = lock_out.LockSteps.run = nothing""")
+lock_out.invite = lock_out.LockSteps.run = lock_out.replace_secret = nothing""")
     assert ("10.0.0.2:" in m.read("members")) == replaced, m.said
 
 

@@ -314,6 +314,8 @@ def test_a_stolen_machine_is_locked_out(make_site):
     secrets = "cat /etc/tidemark/cluster.key /etc/tidemark/etcd/ca.key /etc/tidemark/etcd/ca.pem"
     mine, other, stolen = (set(site.sh(n, secrets).split("\n")[:3]) for n in (1, 2, 3))
     assert mine == other and mine & stolen <= {"-----BEGIN PRIVATE KEY-----"}
+    mine, other, stolen = (site.sh(n, "sha256sum /var/lib/tidemark/secret") for n in (1, 2, 3))
+    assert mine == other != stolen
     c = site.connect(1)
     c.select("INBOX")
     assert subjects(c) == t.done

@@ -204,6 +204,13 @@ class Etcd:
                          success=[{"request_put": {"key": text64(key), "value": text64(value)}}])
         return bool(said.get("succeeded", False))
 
+    def replace(self, key: str, old: str, new: str) -> bool:
+        """Returns False, and changes nothing, unless the value is `old`."""
+        said = self.call("kv/txn", compare=[{"key": text64(key), "target": "VALUE",
+                                             "value": text64(old)}],
+                         success=[{"request_put": {"key": text64(key), "value": text64(new)}}])
+        return bool(said.get("succeeded", False))
+
     def delete(self, key: str) -> None:
         self.call("kv/deleterange", key=text64(key))
 

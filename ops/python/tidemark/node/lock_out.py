@@ -19,6 +19,7 @@ import time
 
 from tidemark.node.admission import close_door, fetch_files, make_tokens, print_tokens, read_token
 from tidemark.certificates import CA_NAME, make_ca
+from tidemark.node.cluster_secret import replace_secret
 from tidemark.node.etcd_member import refresh_configuration, witness_of
 from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble, read_secret, say
@@ -139,6 +140,8 @@ def run(node: Node, said: Said) -> int:
     if stolen.is_first():
         invite(node, steps, stolen)
     steps.run()
+    # Only now can the stolen machine no longer read etcd.
+    replace_secret(node.etcd(), node.machine.uuid(), node.machine.data, steps.key)
     if stolen.is_first():
         if not wait_for(REMOVED_SECONDS, lambda: is_removed(node, stolen.id())):
             raise Trouble("the cluster did not remove node %d; try again" % stolen.id())

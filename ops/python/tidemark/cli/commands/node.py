@@ -123,7 +123,8 @@ COMMAND = Command(
           machine, in any order. Each run waits until the command is running on all machines."""),
      Verb("lock-out", "lock out a stolen or compromised machine", "node.lock_out:run",
           """Locks out node ID after its machine was stolen or compromised. The remaining
-          machines get a new cluster key and a new CA for etcd, and node ID is removed. First
+          machines get a new cluster key and a new CA for etcd, and node ID is removed. All
+          console sessions and push subscriptions end, because their secret is replaced. First
           run `lock-out ID` on one remaining machine, which prints a token for each of the
           others. Then run `lock-out` without an ID on each of the others and enter a token.
           The machines wait for each other, and service is not interrupted. See the manual:
