@@ -13,8 +13,8 @@ from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_s
 
 pytestmark = pytest.mark.tidemark_only
 
-OPTIONS = ("auth.min-password-length", "auth.reject-weak-passwords", "sieve.enabled",
-           "sending.relay", "sending.limit-smtp", "console.require-second-factor")
+OPTIONS = ("auth.min-password-length", "auth.reject-weak-passwords", "auth.mechanisms",
+           "sieve.enabled", "sending.relay", "sending.limit-smtp", "console.require-second-factor")
 CONSOLE = 'console: {listen: "127.0.0.1:1081", require-second-factor: [%s]}\n'
 
 

@@ -47,6 +47,10 @@ def test_the_defaults_are_those_of_node_init(tmp_path):
         variables = f.read().splitlines()
     for option, value in wanted.pop("memory").items():
         assert "TIDEMARKD_MEMORY_%s=%s" % (option.upper().replace("-", "_"), value) in variables
+    mechanisms = ",".join(wanted["auth"].pop("mechanisms"))
+    for name in "image/start-node", "chart/values.yaml":
+        with open(ROOT + "/ops/containers/" + name) as f:
+            assert mechanisms in f.read().split()
     with open(ROOT + "/ops/containers/image/tidemarkd.yaml") as f:
         image = yaml.safe_load(f)
     for section, options in wanted.items():

@@ -38,6 +38,7 @@ allow:
 #   TIDEMARKD_MTA_NETWORKS: postfix    # its headless service
 #   TIDEMARKD_SENDING_RELAY: smtp://postfix:25
 # In a new installation, also set resources.limits.memory and these:
+#   TIDEMARKD_AUTH_MECHANISMS: PLAIN,LOGIN,EXTERNAL,XOAUTH2,OAUTHBEARER
 #   TIDEMARKD_MEMORY_PAGES: auto
 #   TIDEMARKD_MEMORY_BLOCK_CACHE: auto
 #   TIDEMARKD_MEMORY_OPEN_FILES: auto

@@ -15,11 +15,14 @@ from tidemark.connection_limit import connection_limit
 LMTP_DEFAULTS = "detail-folders: false, announce-dsn: true"
 MTA_LINE = 'mta: {sasl: "127.0.0.1:7151", lookup: "127.0.0.1:7152", policy: "127.0.0.1:7153"}'
 MTA_KEYS = "/var/lib/tidemark-mta"
+# Some clients choose SCRAM and never fall back, although it cannot verify every kind of password.
+WITHOUT_SCRAM = "mechanisms: [PLAIN, LOGIN, EXTERNAL, XOAUTH2, OAUTHBEARER]"
 BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --print-config
 data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
 accounts: {folders: [Sent, Drafts, Trash, Junk]}
-auth: {min-password-length: 8, reject-weak-passwords: true}
+auth: {min-password-length: 8, reject-weak-passwords: true,
+       """ + WITHOUT_SCRAM + """}
 # Per account: commands per second, bytes per day. Per IMAP command: its length.
 # The number of connections was derived from this machine's memory and file limit.
 limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}

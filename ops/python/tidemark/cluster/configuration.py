@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 
-from tidemark.configuration import quoted, section_of
+from tidemark.configuration import WITHOUT_SCRAM, quoted, section_of
 from tidemark.machine import read
 
 WORKAROUNDS = "client-workarounds: true"
@@ -38,7 +38,8 @@ def with_push_of(peers: list[str], jmap: list[str]) -> list[str]:
     return [option for option in jmap if option != PUSH] + list(filter(None, sections))[:1]
 
 
-def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]) -> str:
+def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str],
+          has_scram: bool = True) -> str:
     """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `jmap`: some of
     new_jmap_options(), and perhaps a section `push` that replaces PUSH. Each line of NODE_OPTIONS
     in the environment adds or replaces a section."""
@@ -52,7 +53,8 @@ def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]
     lines += [option for option in jmap if option.startswith("push:")]
     lines += ["tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
-        "auth: {plaintext_on_loopback: true}", *os.environ.get("NODE_OPTIONS", "").splitlines()]
+        "auth: {plaintext_on_loopback: true%s}" % ("" if has_scram else ", " + WITHOUT_SCRAM),
+        *os.environ.get("NODE_OPTIONS", "").splitlines()]
     return "\n".join({line.partition(":")[0]: line for line in lines}.values()) + "\n"
 
 

@@ -17,7 +17,7 @@ from tidemark.cli.parser import Given
 from tidemark.cluster import console
 from tidemark.cluster.cold_trial import cold_section, configure_cold
 from tidemark.cluster.configuration import PUSH, alone, new_jmap_options
-from tidemark.configuration import Configuration, split_off
+from tidemark.configuration import WITHOUT_SCRAM, Configuration, split_off
 from tidemark.first_accounts import DEMO, Account, default_accounts, put_account
 from tidemark.messages import Trouble, command_of, complain, print_json, say
 from tidemark.process import Process, is_used, show_end
@@ -93,10 +93,15 @@ class Server:
         options = [o for o in known if not before.has("jmap") or o in before.text()]
         return [*options, push] if push else options
 
+    def has_scram(self) -> bool:
+        """A server that has offered SCRAM continues to do so."""
+        before = Configuration(self.config, self.binary)
+        return before.exists() and WITHOUT_SCRAM not in before.text()
+
     def write_config(self) -> None:
         configure_cold(self.data, self.said.cold, self.file("mail"))
         config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports,
-                       self.jmap_options())
+                       self.jmap_options(), self.has_scram())
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(config + self.sieve_config() + self.mta_config() + cold_section(self.data))
         console.configure(self.config, self.binary, self.said.ports.pop("console", 0))
