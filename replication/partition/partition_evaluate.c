@@ -19,6 +19,7 @@
 #include "storage/base/prefetch.h"
 #include "storage/change/batch.h"
 #include "storage/change/evaluate.h"
+#include "storage/change/logins.h"
 #include "storage/change/op_table.h"
 #include "storage/state/store.h"
 
@@ -153,6 +154,7 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 	if (j->op->what_case == TM__OP__WHAT_WITHDRAW) {
 		evaluate_withdraw(b, j->op, e.result);
 	} else if ((op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) ||
+		   (logins_op_has_scope(j->op) && !partition_may_store(p, FEATURE_LOGIN_SCOPES)) ||
 		   (op_changes_standby_row(j->op) && !partition_may_store(p, FEATURE_STANDBY))) {
 		tm__op_result__init(e.result);
 		e.result->outcome = TM__OUTCOME__UNAVAILABLE;

@@ -144,23 +144,30 @@ static Tm__AuditEntry__Kind audited_kind(const struct request *r, const struct o
 						   : TM__AUDIT_ENTRY__KIND__STAFF_CHANGE;
 }
 
+Tm__AuditEntry *audit_entry_new(const struct request *r, struct arena *a)
+{
+	Tm__AuditEntry *e = arena_alloc(a, sizeof(*e));
+
+	tm__audit_entry__init(e);
+	e->id = audit_id_generate(clock_real_us());
+	e->by = arena_strdup(a, span_str(r->user.name));
+	e->role = arena_strdup(a, span_str(admin_user_role(&r->user)));
+	e->address = arena_strdup(a, span_str(r->client != NULL ? r->client : r->peer));
+	return e;
+}
+
 Tm__AuditEntry *audit_entry_take(struct request *r, struct arena *a)
 {
 	const struct operation *o = dispatch_operation(r, r->method[0] == '\0' ? "GET" : r->method);
 	struct audited x = { r, o, r->body.bytes > 0 ? request_body(r) : NULL, "" };
-	Tm__AuditEntry *e = arena_alloc(a, sizeof(*e));
+	Tm__AuditEntry *e = audit_entry_new(r, a);
 
 	assert(o != NULL);
 	x.name = audited_name(&x, a);
 	char *domain = audited_domain(&x, a);
 	bool has_account = r->account_name != NULL || created_name(&x, "/accounts")[0] != '\0';
 
-	tm__audit_entry__init(e);
-	e->id = audit_id_at((int64_t)clock_real_us()) | g_random_int() % (1U << AUDIT_RANDOM_BITS);
 	e->kind = audited_kind(r, o);
-	e->by = arena_strdup(a, span_str(r->user.name));
-	e->role = arena_strdup(a, span_str(admin_user_role(&r->user)));
-	e->address = arena_strdup(a, span_str(r->client != NULL ? r->client : r->peer));
 	if (has_account && (o->audit_flags & AUDIT_REMOVAL) == 0)
 		e->account = arena_strdup(a, span_str(x.name));
 	if (domain != NULL)

@@ -13,6 +13,8 @@
 
 #include "server/admin/pending.h"
 
+/* Returns an entry that has only its id and the request's user. */
+Tm__AuditEntry *audit_entry_new(const struct request *r, struct arena *a);
 /* Returns the request's entry, which the caller must send with its op (AE1). */
 Tm__AuditEntry *audit_entry_take(struct request *r, struct arena *a);
 /* Stores the entry of a request that has succeeded, if it still needs one. Returns true if the

@@ -1,12 +1,13 @@
 /* restrictions.c: a domain token's request reads the account first. The op that follows carries the
- * account's id and credentials, which include the block and the networks. The leader therefore
- * rejects the op if the operator has changed the restrictions since the read. */
+ * account's id and credentials, which include the block, the networks and the scope. The leader
+ * therefore rejects the op if the operator has changed the restrictions since the read. */
 #include "server/admin/restrictions.h"
 
 #include "server/directory/members.h"
 #include "server/front/front.h"
 #include "storage/base/limits.h"
 #include "storage/change/account.h"
+#include "storage/change/logins.h"
 
 #include <glib.h>
 #include <string.h>
@@ -34,6 +35,11 @@ static bool has_operator_networks(const Tm__AccountRow *row)
 	return row->n_networks > 0 && !row->networks_by_domain;
 }
 
+static bool has_operator_scope(const Tm__AccountRow *row)
+{
+	return row->scope != TM__LOGIN_SCOPE__SCOPE_ALL && !row->scope_by_domain;
+}
+
 static bool keeps_networks(const Tm__AccountRow *row, const Tm__ChangeAccount *change)
 {
 	if (!change->set_networks || !has_operator_networks(row))
@@ -56,6 +62,11 @@ static const char *refusal_for(const struct restricted_request *q, const Tm__Acc
 		return "this token cannot change or remove the operator's list of networks";
 	if (q->action == ACTION_IMPORT && has_operator_networks(row))
 		return "this token cannot import into an account that is restricted to networks";
+	if (q->change.set_scope && q->change.scope != row->scope && has_operator_scope(row))
+		return "this token cannot change the scope that the operator has set";
+	if (q->action == ACTION_IMPORT && has_operator_scope(row) &&
+	    !logins_scope_allows(row->scope, false))
+		return "this token cannot import into an account that may only send";
 	return NULL;
 }
 
@@ -73,6 +84,8 @@ static void send_op(struct restricted_request *q, Tm__Asker *expected)
 		*op->change_account = q->change;
 		/* Older nodes would ignore the change. */
 		ask_needs(p->ask, q->change.set_keep_deleted ? FEATURE_KEPT : FEATURE_ACCESS);
+		if (q->change.set_scope)
+			ask_needs(p->ask, FEATURE_LOGIN_SCOPES);
 	}
 	op->asker = expected;
 	member_send_op(p->ask, q->done, p);
@@ -99,6 +112,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 		q->change.networks_by_domain =
 			q->change.n_networks > 0 && !has_operator_networks(row) &&
 			router_knows(front_router(front_of(p->accounts->loop)), FEATURE_SET_BY);
+		q->change.scope_by_domain = !has_operator_scope(row);
 		tm__asker__init(&q->expected);
 		q->expected.account = row->id;
 		q->expected.credentials = account_credentials(row);
@@ -161,6 +175,7 @@ void restrictions_mark_new(struct arena *arena, enum admin_right right, Tm__Acco
 	if (settings->blocked[0] != '\0')
 		settings->blocked = with_domain_suffix(arena, settings->blocked);
 	settings->networks_by_domain = settings->n_networks > 0;
+	settings->scope_by_domain = settings->scope != TM__LOGIN_SCOPE__SCOPE_ALL;
 }
 
 void restrictions_delete_account(struct pending *p, enum admin_right right)

@@ -2,8 +2,8 @@
  * put on an account. Private to server/admin.
  *
  * A domain token's block is recognized by the end of its reason, which users see and which survives
- * a restore. Its list of networks is recognized by AccountRow.networks_by_domain. All other
- * restrictions belong to the operator. */
+ * a restore. Its list of networks is recognized by AccountRow.networks_by_domain, and its scope by
+ * scope_by_domain. All other restrictions belong to the operator. */
 #ifndef SERVER_ADMIN_RESTRICTIONS_H
 #define SERVER_ADMIN_RESTRICTIONS_H
 

@@ -66,6 +66,9 @@ struct auth_attempt {
 	const char *cause;  /* for the operator, where the outcome does not say it; a constant */
 	bool blocked_here;  /* by the account's row, wherever it comes from */
 	char *refusal;      /* why nobody may enter the account from here; NULL: he may */
+	const char *scram_cause; /* replaces the cause "password"; NULL: none */
+	Tm__LoginScope scope;    /* of the row that was read last */
+	Tm__LoginScope master_scope;
 	int64_t last_login, password_used, secured; /* as in the account's row */
 	uint32_t userdb_limits;                     /* likewise */
 	bool follows_userdb;                        /* the userdb has yet to confirm the account */
@@ -102,6 +105,10 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome);
 void attempt_count(struct auth_attempt *t, enum throttle_end how);
 /* A line for those who look for guesses (fail2ban). */
 void attempt_log(const struct auth_attempt *t, enum auth_outcome outcome);
+/* Returns the cause for a failure of this exchange if the account has a password that SCRAM cannot
+ * verify, and otherwise NULL. */
+const char *attempt_scram_cause(const struct auth_attempt *t, const Tm__AccountRow *row,
+				bool has_verifier);
 /* Remember it for who is asked why somebody can't log in: attempt_cause.c. */
 void attempt_remember(const struct auth_attempt *t, enum auth_outcome outcome);
 /* After it was dropped, when nothing of it is under way any more; attempt_free() when its loop has

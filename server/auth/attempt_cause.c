@@ -3,6 +3,7 @@
 #include "server/auth/attempt.h"
 #include "server/front/activity.h"
 
+#include <glib.h>
 #include <string.h>
 
 /* As what they are told by `tidemark account show`. */
@@ -14,6 +15,17 @@ static const char *const causes[OUTCOMES] = {
 	[AUTH_NEEDS_TLS] = "tls",           [AUTH_TOO_MANY] = "too-many",
 };
 
+/* A proof does not reveal which password the client has used, so it may also be a wrong one. */
+const char *attempt_scram_cause(const struct auth_attempt *t, const Tm__AccountRow *row,
+				bool has_verifier)
+{
+	if (row == NULL || !g_str_has_prefix(t->mechanism, "SCRAM-"))
+		return NULL;
+	if (!has_verifier && (attempt_has_password(row) || auth_has_external_server(t->auth)))
+		return "scram-no-verifier";
+	return row->n_app_passwords > 0 ? "scram-app-password" : NULL;
+}
+
 static const char *cause_of(const struct auth_attempt *t, enum auth_outcome outcome)
 {
 	bool by_token = strcmp(t->mechanism, "XOAUTH2") == 0 ||
@@ -24,6 +36,8 @@ static const char *cause_of(const struct auth_attempt *t, enum auth_outcome outc
 		return t->cause;
 	if (outcome == AUTH_FAILED && by_token)
 		return "token";
+	if (outcome == AUTH_FAILED && t->scram_cause != NULL)
+		return t->scram_cause;
 	if (outcome == AUTH_FAILED && !t->is_there)
 		return t->elsewhere ? "refused-elsewhere" : "no-account";
 	return causes[outcome];

@@ -103,6 +103,7 @@ struct auth_peer {
 	bool takes_last_words;
 	uint32_t delay_max_ms;     /* caps the delay after failed logins; 0: no cap */
 	bool continues_session;    /* a ticket is checked again; that does not count as a login */
+	bool is_for_sending;       /* SMTP AUTH; see LoginScope */
 	bool checks_second_factor; /* so it may take the password of an account that has one */
 	const Tm__ConsoleSession *console_session; /* a ticket fails if this was signed out */
 };

@@ -60,6 +60,7 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	g_free(t->refusal);
 	t->refusal = refusal_of(t, row);
 	t->blocked_here = logins_are_refused(row);
+	t->scope = row->scope;
 	t->stamp = logins_stamp(row);
 	g_strfreev(t->groups);
 	t->groups = names_copy(row->groups, row->n_groups);
@@ -168,6 +169,7 @@ static int give_account(struct auth_attempt *t, const Tm__AccountRow *row)
 	}
 	if (row != NULL)
 		take_who(t, row);
+	t->scram_cause = attempt_scram_cause(t, row, rc == OK);
 	sasl_set_verifier(t->sasl, &v, accept);
 	give_passwords(t, row, &v);
 	OPENSSL_cleanse(&v, sizeof(v));
@@ -507,6 +509,28 @@ static bool check_credential_kind(struct auth_attempt *t)
 	return false;
 }
 
+/* A master user can read a send-only account, but cannot send from one that may not. */
+static bool scopes_allow(const struct auth_attempt *t, bool sends)
+{
+	return (t->check.app == NULL || logins_scope_allows(t->check.app->scope, sends)) &&
+	       logins_scope_allows(t->master_scope, sends) &&
+	       (logins_scope_allows(t->scope, sends) || (t->master != NULL && !sends));
+}
+
+/* Returns false after finishing the attempt. */
+static bool check_scopes(struct auth_attempt *t)
+{
+	bool sends = t->peer.is_for_sending;
+
+	t->credential.cannot_send = !scopes_allow(t, true);
+	if (scopes_allow(t, sends))
+		return true;
+	t->why = g_strdup(sends ? "This login may not send mail" : "This login may only send mail");
+	t->cause = "scope";
+	attempt_finish(t, AUTH_BLOCKED);
+	return false;
+}
+
 /* Returns whether the access token was issued before its owner's account was secured. */
 static bool is_token_revoked(const struct auth_attempt *t)
 {
@@ -554,7 +578,7 @@ static void admit(struct auth_attempt *t)
 		finish_restricted(t);
 		return;
 	}
-	if (!check_credential_kind(t))
+	if (!check_credential_kind(t) || !check_scopes(t))
 		return;
 	if (t->follows_userdb) {
 		ask_userdb(t);
@@ -633,8 +657,10 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		attempt_finish(t, t->acts_for.bytes != 0 ? AUTH_NOT_ALLOWED : AUTH_FAILED);
 		return;
 	}
-	if (t->acts_for.bytes != 0)
+	if (t->acts_for.bytes != 0) {
 		t->credential.master_stamp = t->stamp;
+		t->master_scope = t->scope;
+	}
 	take_who(t, row);
 	if (t->acts_for.bytes != 0) {
 		log_info("a master user logs in", LOG_SESSION(t->peer.session),

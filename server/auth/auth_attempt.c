@@ -138,6 +138,10 @@ void attempt_finish(struct auth_attempt *t, enum auth_outcome outcome)
 	if (outcome == AUTH_DONE && t->master == NULL && !t->imports &&
 	    !t->peer.continues_session && t->auth->last_logins != NULL)
 		record_login(t);
+	/* The console refuses master users afterward. */
+	if (outcome == AUTH_DONE && t->master != NULL && !t->peer.checks_second_factor)
+		master_audit_note(&t->auth->master_audit, &t->peer, t->master, t->key,
+				  t->current_name, t->who.id);
 	attempt_log(t, t->guessed ? AUTH_FAILED : outcome);
 	attempt_tell(t, outcome);
 	attempt_end(t);

@@ -8,6 +8,7 @@
 #include "server/auth/import_secret.h"
 #include "server/auth/known_passwords.h"
 #include "server/auth/last_login.h"
+#include "server/auth/master_audit.h"
 #include "server/auth/password_check.h"
 #include "server/auth/sasl.h"
 #include "server/auth/scram.h"
@@ -38,6 +39,8 @@ struct auth {
 	struct counter *delayed;
 	struct histogram *step_time;
 	uint8_t import_key[IMPORT_KEY_BYTES];
+
+	struct master_audit master_audit;
 
 	/* A reload writes, any thread reads. */
 	_Atomic unsigned mechanisms;

@@ -4,6 +4,7 @@
 
 #include "proto/row.pb-c.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* The first three fields are those of the message Credential. {0} is the account's password. */
@@ -11,7 +12,8 @@ struct credential {
 	Tm__Credential__Kind kind;
 	uint64_t id;
 	uint64_t master_stamp;
-	int64_t issued; /* of a token, in unix seconds; 0: unknown */
+	int64_t issued;   /* of a token, in unix seconds; 0: unknown */
+	bool cannot_send; /* because of its own scope, its owner's or the account's */
 };
 
 #endif

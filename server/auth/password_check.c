@@ -33,6 +33,7 @@ void password_check_take(struct password_check *c, const Tm__AccountRow *row)
 		const Tm__AppPassword *from = row->app_passwords[i];
 
 		c->apps[i] = app_new(from->name, from->hash, from->last_used);
+		c->apps[i]->scope = from->scope;
 	}
 }
 

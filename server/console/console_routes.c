@@ -1,5 +1,6 @@
 #include "server/console/console_routes.h"
 
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/routes/account_routes.h"
 #include "server/admin/routes/api.h"
 
@@ -37,8 +38,8 @@ static const struct operation operations[] = {
 	  .audit = "created the application password \"{.name}\"",
 	  .summary = "Add an application password. This is refused if the user has signed in with "
 		     "one. The request's `password` is the user's main password.",
-	  .body = "name*:string password*:string", .answer = "name*:string password*:string",
-	  .faults = "409 429 503" },
+	  .body = "name*:string password*:string scope:" LOGIN_SCOPES,
+	  .answer = "name*:string password*:string", .faults = "409 429 503" },
 	{ "DELETE", "/me/app-passwords/{app...}", me_delete_app_password, .roles = FOR_USER,
 	  .audit = "revoked the application password \"{item}\"",
 	  .summary = "Revoke an application password, and end all other sessions. This is refused "

@@ -14,8 +14,8 @@
 #include <assert.h>
 #include <glib.h>
 
-/* The sentences of server/admin/routes/api.c that end in a list of addresses. Stored entries keep
- * their wording, so a row must stay when its sentence changes. */
+/* The sentences of server/admin that end in a list of addresses. Stored entries keep their
+ * wording, so a row must stay when its sentence changes. */
 static const struct {
 	const char *start, *before_list;
 	bool is_setting; /* the list ends with ";" or ")" */
@@ -23,6 +23,8 @@ static const struct {
 	{ "created the alias ", " for ", false },
 	{ "set the targets of the alias ", " to ", false },
 	{ "released the former", " name ", false },
+	{ AUDIT_SENDER_GRANTED, " to ", false },
+	{ AUDIT_SENDER_WITHDRAWN, " from ", false },
 	{ "changed the domain ", "catch all: ", true },
 };
 
@@ -156,20 +158,30 @@ static void check_local_address(struct redaction *r, struct ask *a, const char *
 	read_possible_name(r, a);
 }
 
+/* A right to send can also be for an outside domain. */
+static bool is_log_of_local_domain(const Tm__ReadFrame *f)
+{
+	for (size_t i = 0; i < f->n_audit; i++)
+		if (!g_str_has_prefix(f->audit[i]->text, AUDIT_SENDER_GRANTED) &&
+		    !g_str_has_prefix(f->audit[i]->text, AUDIT_SENDER_WITHDRAWN))
+			return true;
+	return f->n_audit == AUDIT_PAGE_MAX;
+}
+
 static void on_unlisted_domain_log(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct redaction *r = data;
 
 	if (f->outcome != TM__OUTCOME__DONE)
 		r->job.then(r->job.data, false);
-	else if (f->n_audit > 0)
+	else if (is_log_of_local_domain(f))
 		check_local_address(r, a, "");
 	else
 		redact_entries(r, a);
 }
 
 /* An account can be in a domain that was never added. Its deletion is then in that domain's log,
- * whereas an outside domain has no log. */
+ * unlike in that of an outside domain. */
 static void read_unlisted_domain_log(struct redaction *r, struct ask *a, struct span domain)
 {
 	char *name = domain_normalise(ask_arena(a), arena_strdup(ask_arena(a), domain));
@@ -183,7 +195,7 @@ static void read_unlisted_domain_log(struct redaction *r, struct ask *a, struct 
 	read->partition = ask_partition_of(a, domain_home(ask_arena(a), name)).v;
 	read->audit_scan->domain = name;
 	read->audit_scan->below = UINT64_MAX;
-	read->audit_scan->limit = 1;
+	read->audit_scan->limit = AUDIT_PAGE_MAX;
 	ask_send_read(a, on_unlisted_domain_log, r);
 }
 

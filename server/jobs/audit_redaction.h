@@ -1,5 +1,6 @@
 /* audit_redaction.h: removes the names of deleted accounts from the audit logs of domains, which
- * outlive the accounts. It covers the targets of aliases and catch-alls, and released names.
+ * outlive the accounts. It covers the targets of aliases and catch-alls, released names, and the
+ * holders of rights to send.
  *
  * No node keeps the names of deleted accounts, so it shortens each local address that no account or
  * alias has now. Outside addresses stay, because they show where mail was sent. An entry is

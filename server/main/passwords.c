@@ -1,5 +1,6 @@
 #include "server/main/passwords.h"
 
+#include "server/admin/reports/scope_json.h"
 #include "storage/backup/changes.h"
 #include "storage/base/account_row.h"
 #include "storage/base/base64.h"
@@ -58,17 +59,26 @@ static json_t *factor_backup_json(const Tm__SecondFactor *f)
 			 base64_json(&f->recovery_hashes));
 }
 
+static const char *limited_scope(Tm__LoginScope scope)
+{
+	return scope == TM__LOGIN_SCOPE__SCOPE_ALL ? NULL : scope_name(scope);
+}
+
 static int print_one(void *data, const Tm__AccountRow *row)
 {
 	json_t *apps = json_array();
 
 	(void)data;
-	for (size_t i = 0; i < row->n_app_passwords; i++)
-		(void)json_array_append_new(apps, json_pack("{s:s, s:s}", "name",
-							    row->app_passwords[i]->name, "hash",
-							    row->app_passwords[i]->hash));
-	json_t *j = json_pack("{s:s, s:o, s:o}", "name", account_current_name(row), "hash",
-			      hash_json(row), "app_passwords", apps);
+	for (size_t i = 0; i < row->n_app_passwords; i++) {
+		const Tm__AppPassword *app = row->app_passwords[i];
+
+		(void)json_array_append_new(apps, json_pack("{s:s, s:s, s:s*}", "name", app->name,
+							    "hash", app->hash, "scope",
+							    limited_scope(app->scope)));
+	}
+	json_t *j = json_pack("{s:s, s:o, s:o, s:s*}", "name", account_current_name(row), "hash",
+			      hash_json(row), "app_passwords", apps, "scope",
+			      limited_scope(row->scope));
 
 	if (row->second_factor != NULL)
 		(void)json_object_set_new(j, "second_factor",

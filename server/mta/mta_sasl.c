@@ -60,6 +60,7 @@ static struct auth_peer smtp_client_of(const struct sasl_session *s)
 		.shared = config_networks_have(&front_config(front)->limits.trusted, s->address),
 		.encrypted = true, /* MX1 */
 		.session = s->dialog.id,
+		.is_for_sending = true,
 		.delay_max_ms = DELAY_MAX_MILLISECONDS,
 	};
 }

@@ -12,6 +12,7 @@
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/account.h"
+#include "storage/change/logins.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -134,6 +135,8 @@ static void check_with_account(struct mta_submission *s, const Tm__AccountRow *r
 	if (s->checks_login &&
 	    s->stamp != mta_login_stamp(row->id, account_credentials(row), row->access_version))
 		end_submission(s);
+	else if (!logins_scope_allows(row->scope, true)) /* Another server has let it log in. */
+		s->then(s->dialog, MTA_REFUSED, "550 5.7.1 This account may not send mail");
 	else if (s->checks_sender)
 		check_envelope_sender(s);
 	else

@@ -1,7 +1,8 @@
-/* audit_id.h: the ids and limits of the audit log's entries. Pure; any thread. */
+/* audit_id.h: the ids and limits of the audit log's entries. Thread: any. */
 #ifndef STORAGE_BASE_AUDIT_ID_H
 #define STORAGE_BASE_AUDIT_ID_H
 
+#include <glib.h>
 #include <stdint.h>
 
 enum {
@@ -15,6 +16,11 @@ enum {
 static inline uint64_t audit_id_at(int64_t unix_microseconds)
 {
 	return (uint64_t)unix_microseconds << AUDIT_RANDOM_BITS;
+}
+
+static inline uint64_t audit_id_generate(uint64_t unix_microseconds)
+{
+	return unix_microseconds << AUDIT_RANDOM_BITS | g_random_int() % (1U << AUDIT_RANDOM_BITS);
 }
 
 static inline int64_t audit_id_seconds(uint64_t id)

@@ -7,6 +7,10 @@
 #include <glib.h>
 #include <string.h>
 
+/* The beginnings of the entries in a domain's log that end with an account of another domain. */
+#define AUDIT_SENDER_GRANTED   "granted the right to send as "
+#define AUDIT_SENDER_WITHDRAWN "withdrew the right to send as "
+
 /* Appends only "j…@example.org", because the entry outlives the erasure of the account. A name that
  * has this form stays the same. */
 static inline void audit_put_short_name(struct buf *out, const char *name)

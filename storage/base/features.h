@@ -87,6 +87,7 @@ enum feature {
 
 	FEATURE_SITE_HISTORY = 11,     /* each start and leadership has a random id */
 	FEATURE_STANDBY_REPAIR = 11,   /* the standby supplies chunks that the main site has lost */
+	FEATURE_LOGIN_SCOPES = 11,     /* logins can be limited to sending, or to all else */
 	FEATURE_RESTORE_SETTINGS = 11, /* one op restores all settings of an account or a domain */
 	FEATURE_COMPRESSED_BODIES = 11,  /* bulk/ has compressed files */
 	FEATURE_PARTITIONED_TABLES = 11, /* the tables of state/ have partitioned indexes */

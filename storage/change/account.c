@@ -411,6 +411,8 @@ uint64_t account_credentials(const Tm__AccountRow *row)
 		h = XXH64(row->blocked, strlen(row->blocked), h);
 	for (size_t i = 0; i < row->n_networks; i++)
 		h = XXH64(row->networks[i], strlen(row->networks[i]), h);
+	if (row->scope != TM__LOGIN_SCOPE__SCOPE_ALL)
+		h = XXH64("scope", strlen("scope"), h + row->scope);
 	if (row->second_factor != NULL)
 		h = XXH64("second factor", strlen("second factor"), h);
 	if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED)

@@ -33,6 +33,8 @@ static void take_settings(Tm__AccountRow *row, const Tm__AccountRow *settings)
 	row->n_networks = settings->n_networks;
 	row->networks = settings->networks;
 	row->networks_by_domain = settings->networks_by_domain;
+	row->scope = settings->scope;
+	row->scope_by_domain = settings->scope_by_domain;
 	row->names = settings->names;
 	row->commands_max = settings->commands_max;
 	row->traffic_max = settings->traffic_max;
@@ -103,6 +105,7 @@ enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAcc
 
 	if ((op->hash[0] != '\0' && !eval_knows(e, FEATURE_LOGINS)) ||
 	    (op->name[0] != '\0' && !eval_knows(e, FEATURE_ALIASES)) ||
+	    (logins_op_has_scope(e->op) && !eval_knows(e, FEATURE_LOGIN_SCOPES)) ||
 	    (op->settings != NULL && op->settings->origin[0] != '\0' &&
 	     !eval_knows(e, FEATURE_RESTORE_SETTINGS)) ||
 	    ((op->limits != NULL || op->settings != NULL) && !eval_knows(e, FEATURE_DOMAINS)))
@@ -158,7 +161,12 @@ static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 		row->networks = op->networks;
 		row->networks_by_domain = op->networks_by_domain && eval_knows(e, FEATURE_SET_BY);
 	}
-	if (row->blocked[0] != '\0' || row->n_networks > 0)
+	if (op->set_scope) {
+		row->scope = op->scope;
+		row->scope_by_domain = op->scope_by_domain;
+	}
+	if (row->blocked[0] != '\0' || row->n_networks > 0 ||
+	    row->scope != TM__LOGIN_SCOPE__SCOPE_ALL)
 		raise_access_version(e, row);
 }
 
@@ -179,6 +187,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		return rc;
 	if ((op->set_groups && !eval_knows(e, FEATURE_SHARING)) ||
 	    ((op->set_blocked || op->set_networks) && !eval_knows(e, FEATURE_ACCESS)) ||
+	    (logins_op_has_scope(e->op) && !eval_knows(e, FEATURE_LOGIN_SCOPES)) ||
 	    (op->set_role && !eval_knows(e, FEATURE_ROLES)) ||
 	    (op->secure && !eval_knows(e, FEATURE_CREDENTIALS)) ||
 	    (op->set_names && !eval_knows(e, FEATURE_NAMES)) ||
@@ -198,7 +207,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	if (op->set_groups) {
 		row->n_groups = op->n_groups;
 		row->groups = op->groups;
-	} else if (op->set_blocked || op->set_networks) {
+	} else if (op->set_blocked || op->set_networks || op->set_scope) {
 		change_access(e, row, op);
 	} else if (op->set_role) {
 		if (row->role != op->role)

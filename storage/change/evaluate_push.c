@@ -129,12 +129,17 @@ static bool subscription_fits(const Tm__PushRow *row, const Tm__PushSubscription
 	return fits;
 }
 
+static bool may_have_subscriptions(const Tm__AccountRow *row)
+{
+	return !logins_are_refused(row) && logins_scope_allows(row->scope, false);
+}
+
 static Tm__Outcome create_subscription(struct evaluation *e, const struct account *a,
 				       Tm__PushRow *row, const Tm__PushSubscription *given)
 {
 	int64_t rate_until = MAX(row->rate_until, e->now) + PUSH_CREATION_INTERVAL_SECONDS;
 
-	if (logins_are_refused(a->row))
+	if (!may_have_subscriptions(a->row))
 		return TM__OUTCOME__NO_PERMISSION;
 	if (!e->sends_push || given->credential == NULL || push_row_find(row, given->id) != NULL)
 		return TM__OUTCOME__CANNOT;
@@ -249,7 +254,7 @@ enum evaluated evaluate_change_push(struct evaluation *e, const Tm__ChangePush *
 static bool is_revoked(const Tm__Credential *c, const Tm__AccountRow *changed,
 		       enum revocation revocation)
 {
-	if (c == NULL || revocation == REVOKES_ALL || logins_are_refused(changed))
+	if (c == NULL || revocation == REVOKES_ALL || !may_have_subscriptions(changed))
 		return true;
 	if (c->kind == TM__CREDENTIAL__KIND__APP_PASSWORD)
 		return logins_find_app_password(changed, c->id) == NULL;

@@ -177,6 +177,34 @@ bool logins_are_refused(const Tm__AccountRow *row)
 	return row->blocked[0] != '\0' || row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
 }
 
+bool logins_scope_allows(Tm__LoginScope scope, bool sends)
+{
+	return scope == TM__LOGIN_SCOPE__SCOPE_ALL ||
+	       scope == (sends ? TM__LOGIN_SCOPE__SCOPE_SEND_ONLY : TM__LOGIN_SCOPE__SCOPE_NO_SEND);
+}
+
+static bool row_has_scope(const Tm__AccountRow *row)
+{
+	for (size_t i = 0; row != NULL && i < row->n_app_passwords; i++)
+		if (row->app_passwords[i]->scope != TM__LOGIN_SCOPE__SCOPE_ALL)
+			return true;
+	return row != NULL && row->scope != TM__LOGIN_SCOPE__SCOPE_ALL;
+}
+
+bool logins_op_has_scope(const Tm__Op *op)
+{
+	if (op->what_case == TM__OP__WHAT_CREATE_ACCOUNT)
+		return row_has_scope(op->create_account->settings);
+	if (op->what_case == TM__OP__WHAT_RESTORE_ACCOUNT)
+		return row_has_scope(op->restore_account->row);
+	if (op->what_case != TM__OP__WHAT_CHANGE_ACCOUNT)
+		return false;
+	const Tm__AppPassword *app = op->change_account->app_password;
+
+	return op->change_account->set_scope ||
+	       (app != NULL && app->scope != TM__LOGIN_SCOPE__SCOPE_ALL);
+}
+
 uint64_t logins_stamp(const Tm__AccountRow *row)
 {
 	return XXH64(&row->id, sizeof(row->id), account_credentials(row)) | 1;

@@ -37,6 +37,10 @@ uint64_t logins_app_password_id(const Tm__AppPassword *app);
 const Tm__AppPassword *logins_find_app_password(const Tm__AccountRow *row, uint64_t id);
 /* Returns whether the account is blocked or suspended. */
 bool logins_are_refused(const Tm__AccountRow *row);
+/* Returns whether the scope allows sending or, without `sends`, the other uses. */
+bool logins_scope_allows(Tm__LoginScope scope, bool sends);
+/* Returns whether the op may store a scope that an older release would ignore. */
+bool logins_op_has_scope(const Tm__Op *op);
 /* Returns Credential.master_stamp, which changes whenever the account's sessions end. Never 0. */
 uint64_t logins_stamp(const Tm__AccountRow *row);
 

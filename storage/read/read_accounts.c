@@ -157,6 +157,7 @@ static int take_account(void *data, const Tm__AccountRow *row)
 		a->groups[a->n_groups++] = arena_strdup(&r->arena, span_str(row->groups[i]));
 		r->more_bytes += strlen(row->groups[i]);
 	}
+	a->scope = row->scope;
 	a->names = row->names;
 	a->keep_deleted = row->keep_deleted;
 	a->has_kept = row->has_kept;

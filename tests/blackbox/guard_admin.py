@@ -6,7 +6,7 @@ import re
 import uuid
 
 from lib import imapc
-from lib.guard_site import BLOCK, DOMAIN, ELSEWHERE, MASTER, OTHER_CUSTOMER, SCOPES, Row
+from lib.guard_site import BLOCK, DOMAIN, ELSEWHERE, MASTER, OTHER_CUSTOMER, SCOPES, SEND_ONLY, Row
 from lib.server import ROOT
 from panel import Panel
 
@@ -119,6 +119,8 @@ class Route(Row):
         self.names_alias = "/aliases/" in route or "/former-" in route or route == "POST /aliases"
         for guards, reason in self.exemptions():
             vars(self).update(dict.fromkeys(guards.split(), reason))
+        if not callable(self.networks):  # Both restrict only logins.
+            vars(self)["login_scope"] = self.networks
 
     def exemptions(self):
         """Yields the guards that do not apply, with the reason; a later reason overrides."""
@@ -234,6 +236,9 @@ class Route(Row):
     def networks(self, site):
         self.check_restriction(site, ELSEWHERE, REFUSED_WITH_NETWORKS)
 
+    def login_scope(self, site):
+        self.check_restriction(site, SEND_ONLY, {"POST /accounts/{name}/import"})
+
     def reused_name(self, site):
         """Nothing that the route has stored or would show reaches the next account."""
         user = site.user()
@@ -301,6 +306,7 @@ class Route(Row):
 class ExtraListener(Row):
     blocked = networks = reused_name = sender = quota = full_disk = memory = history = (
         "The listener serves the same routes as admin.listen, or fewer. Each route has its rows.")
+    login_scope = networks
 
     def __init__(self, listener):
         self.name, self.covers = listener, ["listener " + listener]
@@ -332,6 +338,7 @@ class MetricsListener(ExtraListener):
 class StandbyListener(ExtraListener):
     blocked = networks = reused_name = rights = sender = quota = full_disk = memory = history = (
         "It copies whole partitions, and changes no account. test_standby.py checks its key.")
+    login_scope = networks
 
 
 def rows():

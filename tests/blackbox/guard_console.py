@@ -52,6 +52,7 @@ class ConsoleWithoutAccount(Row):
     name, covers = "console.listen-no-account", ["listener console.listen"]
     blocked = networks = reused_name = sender = quota = full_disk = memory = history = (
         "A token has the same rights here as on admin.listen. Each route has its rows.")
+    login_scope = networks
 
     def rights(self, site):
         """Neither the loopback address nor a master user's password gives any rights."""

@@ -3,7 +3,7 @@ Sieve, and the sweeps."""
 import pytest
 
 from guard_logins import LARGE, check_memory, send_without_waiting
-from lib.guard_site import BLOCK, ELSEWHERE, OTHER_CUSTOMER, Row
+from lib.guard_site import BLOCK, ELSEWHERE, NO_SEND, OTHER_CUSTOMER, SEND_ONLY, Row
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.server import with_hooks
@@ -41,6 +41,10 @@ class Delivery(Row):
 
     def networks(self, site):
         self.check_restriction(site, ELSEWHERE)
+
+    def login_scope(self, site):
+        for scope in SEND_ONLY, NO_SEND:
+            self.check_restriction(site, scope)
 
     def reused_name(self, site):
         user = self.new_user(site)
@@ -155,6 +159,7 @@ class ExtendedReject(Row):
     name, covers = "action-ereject", ["action ereject"]
     blocked = networks = reused_name = rights = sender = quota = full_disk = memory = history = (
         "Pigeonhole does not offer this action. The server would handle it like reject.")
+    login_scope = networks
 
 
 # ---- sweeps ----
@@ -162,6 +167,7 @@ class ExtendedReject(Row):
 class Sweep(Row):
     needs_sweeps = True
     networks = "A sweep has no client address."
+    login_scope = "A sweep does not log in."
     sender = "A sweep sends no mail."
     memory = "A sweep has one bounded request in flight, whatever the accounts do (SW1)."
 

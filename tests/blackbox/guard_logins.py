@@ -11,7 +11,7 @@ import uuid
 import pytest
 
 from lib import imapc
-from lib.guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, Row
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, NO_SEND, OTHER_CUSTOMER, SEND_ONLY, Row
 from lib.jmapc import Jmap
 from lib.mails import simple_mail
 from lib.managesievec import Sieve, literal
@@ -33,8 +33,9 @@ def password(site, user):
     return Login(user.name, "pw", user.name)
 
 
-def application_password(site, user):
-    made = site.admin.checked("POST", user.page + "/app-passwords", {"name": uuid.uuid4().hex})
+def application_password(site, user, **more):
+    made = site.admin.checked("POST", user.page + "/app-passwords",
+                              {"name": uuid.uuid4().hex, **more})
     return Login(user.name, made["password"], user.name)
 
 
@@ -180,6 +181,7 @@ class LoginRow(Row):
         """The short run has all guards for one credential, and the decisive ones for the rest."""
         is_decisive = guard == "blocked" or (guard == "reused_name" and
                                              self.credential in BOUND_TO_ACCOUNT)
+        is_decisive |= guard == "login_scope" and self.credential is application_password
         return guard == "memory" or not (self.is_main or is_decisive)
 
     def log_in(self, site, user, login=None):
@@ -213,6 +215,15 @@ class LoginRow(Row):
         self.check_restriction(site, ELSEWHERE)
         user = self.new_user(site)
         user.put("/access", {"networks": ["192.0.2.0/24", "127.0.0.0/8"]})
+        self.log_in(site, user)
+
+    def login_scope(self, site):
+        self.check_restriction(site, SEND_ONLY)
+        user = self.new_user(site)
+        if self.credential is application_password:
+            assert self.try_login(site, user, self.credential(site, user, **SEND_ONLY)) is None
+            self.log_in(site, user, self.credential(site, user, **NO_SEND))
+        user.put("/access", NO_SEND)
         self.log_in(site, user)
 
     def reused_name(self, site):

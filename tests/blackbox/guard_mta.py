@@ -1,8 +1,9 @@
 """guard_mta.py: the rows of test_guards.py for the MTA's services and the autoconfig file."""
 import http.client
 
-from guard_logins import BOUND_TO_ACCOUNT, SASL_CREDENTIALS, import_secret, password, sasl_exchange
-from lib.guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, Row
+from guard_logins import (BOUND_TO_ACCOUNT, SASL_CREDENTIALS, application_password, import_secret,
+                          password, sasl_exchange)
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, NO_SEND, OTHER_CUSTOMER, SEND_ONLY, Row
 from lib.mtac import Lookup, Policy, Sasl
 from lib.waiting import wait_until
 
@@ -22,7 +23,8 @@ class Submission(Row):
         self.covers = ["listener mta.sasl", "mechanism " + mechanism]
 
     def is_slow(self, guard):
-        return (self.mechanism, self.credential) != ("PLAIN", password)
+        return ((self.mechanism, self.credential) != ("PLAIN", password) and
+                (guard, self.credential) != ("login_scope", application_password))
 
     def logs_in(self, site, login, address="127.0.0.1"):
         with Sasl(site.server.ports["sasl"]) as c:
@@ -43,6 +45,17 @@ class Submission(Row):
             assert not self.logs_in(site, login)
             assert self.logs_in(site, login, "192.0.2.1")
 
+    def login_scope(self, site):
+        user = site.user()
+        login = self.credential(site, user)
+        for scope in SEND_ONLY, NO_SEND:
+            for name in {login.holder, user.name}:
+                with site.restricted(name, scope):
+                    assert self.logs_in(site, login) == (scope is SEND_ONLY)
+            if self.credential is application_password:
+                limited = self.credential(site, user, **scope)
+                assert self.logs_in(site, limited) == (scope is SEND_ONLY)
+
     def reused_name(self, site):
         user = site.user()
         login = self.credential(site, user)
@@ -56,7 +69,8 @@ class Submission(Row):
 
 
 class SubmissionWithImportSecret(Submission):
-    blocked = networks = reused_name = full_disk = "The secret never logs in; see the guard rights."
+    blocked = networks = login_scope = reused_name = full_disk = (
+        "The secret never logs in; see the guard rights.")
 
     def rights(self, site):
         assert not self.logs_in(site, import_secret(site, site.user()))
@@ -73,7 +87,7 @@ class MtaQuery(Row):
 
 class Lookups(MtaQuery):
     name = "mta.lookup"
-    quota = "The policy service checks the quota; see its row."
+    quota = login_scope = "The policy service checks this; see its row."
     history = READS_ONLY
 
     def get(self, site, table, key):
@@ -115,6 +129,15 @@ class Policies(MtaQuery):
             for sender in user.name, "":
                 assert not self.connect(site).may_send(user.name, sender)
 
+    def login_scope(self, site):
+        """Another server may have checked the password."""
+        user, c = site.user(), self.connect(site)
+        user.put("/access", SEND_ONLY)
+        assert c.may_send(user.name, user.name)
+        user.put("/access", NO_SEND)
+        assert c.check(policy_context="sender", sasl_username=user.name,
+                       sender=user.name).startswith("550 5.7.1 ")
+
     def reused_name(self, site):
         user = site.user()
         user.put("/addresses", {"addresses": ["info@assigned.example"]})
@@ -151,6 +174,7 @@ class Autoconfig(Row):
     covers = ["endpoint " + path for path in paths]
     blocked = networks = reused_name = sender = quota = full_disk = memory = history = (
         "The file is public and small, and no account is read.")
+    login_scope = networks
 
     def rights(self, site):
         """The file does not reveal which accounts exist."""

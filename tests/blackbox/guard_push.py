@@ -1,5 +1,5 @@
 """guard_push.py: the row of test_guards.py for web push, which acts after its login has ended."""
-from lib.guard_site import BLOCK, ELSEWHERE, MASTER, Row
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, SEND_ONLY, Row
 from lib.push_service import Device
 
 
@@ -14,9 +14,15 @@ class WebPush(Row):
         return Device(site.push, site.server, user.name).subscribe()
 
     def blocked(self, site):
+        self.check_restriction(site, BLOCK)
+
+    def login_scope(self, site):
+        self.check_restriction(site, SEND_ONLY)
+
+    def check_restriction(self, site, restriction):
         user = site.user()
         self.subscribed(site, user)
-        user.put("/access", BLOCK)
+        user.put("/access", restriction)
         assert user.get()["push_subscriptions"] == []
         master = Device(site.push, site.server, "%s*%s" % (user.name, MASTER))
         assert master.create()["type"] == "forbidden"

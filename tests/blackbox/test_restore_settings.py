@@ -5,6 +5,7 @@ import glob
 import os
 import pty
 import re
+import shutil
 from types import SimpleNamespace
 
 import pytest
@@ -51,7 +52,7 @@ MAIL = {"TABLE": "KEYWORD BODYREF MESSAGE FLAGS BODY SHAPE NOTE OWN COLD PACK"}
 REPORTED = {"DirectoryRow": "token push"}
 # These are compared, but in another form, or no request of this test sets them.
 COMPARED = {
-    "AccountRow": "disabled userdb_limits networks_by_domain",
+    "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}
 # The routes of protocol 10 record their own times and authors.
@@ -140,7 +141,13 @@ def furnish(shop):
                                   "targets": [ANN, BOB, "joe", "x@far.example"]})
 
 
+def limit_logins(shop):
+    shop.ask("POST", "/accounts/%s/app-passwords" % BOB, {"name": "printer", "scope": "send-only"})
+    shop.ask("PUT", "/accounts/%s/access" % BOB, {"scope": "no-send"})
+
+
 def furnish_domain(shop):
+    limit_logins(shop)
     shop.ask("POST", "/domains", {"name": "mirror.example", "alias_of": SHOP})
     shop.ask("PUT", DOMAIN, {"max_accounts": 2, "max_aliases": 2, "max_storage": 1 << 30,
                              "default_quota": 1 << 21, "catch_all": [BOB]})
@@ -311,6 +318,22 @@ def test_an_interrupted_restore_keeps_a_spammer_blocked(shop, client):
         assert result["added"] == added and not (is_finalized and "warning" in said)
     assert comparable(stored(shop), is_finalized) == comparable(before, is_finalized)
     check_mail(shop)
+
+
+@pytest.mark.slow
+def test_a_restore_before_finalize_never_widens_a_scope(shop):
+    shop.server.admin.add(BOB, "secret")
+    limit_logins(shop)
+    shop.ops("backup")
+    shop.server.admin.delete(BOB)
+    assert shop.server.stop() == 0
+    shutil.rmtree(shop.server.data)
+    shop.server.env["TIDEMARK_PROTOCOL"] = "10"
+    shop.server.write_config()
+    shop.server.start()
+    shop.ops("restore", BOB, "--into")
+    restored = shop.ask("GET", "/accounts/" + BOB)
+    assert "scope" in restored["blocked"] and restored["app_passwords"] == []
 
 
 @pytest.mark.ci

@@ -652,6 +652,24 @@ def test_a_user_manages_their_account(cluster, browser):
 
 
 @slow
+@slow
+def test_scopes_are_set_in_the_console(site, browser):
+    user, operator = site.user(), site.user()
+    operator.put("/role", {"role": "operator"})
+    browser.open("http://%s:%d/" % site.address("console"))
+    sign_in(browser, operator.name, "pw")
+    browser.see("Sign out")
+    browser.go(page_of(user.name))
+    submit(browser, "Change scope", {"Scope": "no-send"}, "Save")
+    browser.see("Everything except sending")
+    browser.go(page_of(user.name, "/password"))
+    for name, fields in ("phone", {}), ("printer", {"Scope": "send-only"}):
+        submit(browser, "New application password", {"Name": name, **fields}, "Create")
+        assert secrets(browser)
+    browser.see("Only sending (SMTP)")
+    assert [app["scope"] for app in user.get()["app_passwords"]] == ["all", "send-only"]
+
+
 @pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
 def test_names_with_dot_segments_can_be_removed(site, browser):
     user, app, folder = site.user(), ".", "x/../../../a+b"

@@ -18,14 +18,15 @@ from lib.smtp_relay import Relay
 from lib.waiting import wait_until
 from tidemark import tokens
 
-GUARDS = ("blocked", "networks", "reused_name", "rights", "sender", "quota", "full_disk", "memory",
-          "history")
+GUARDS = ("blocked", "networks", "login_scope", "reused_name", "rights", "sender", "quota",
+          "full_disk", "memory", "history")
 DOMAIN = "example.org"
 MASTER = "master@hoster.example"
 OTHER_CUSTOMER = "ann@other.example"
 SCOPES = {"read": "read", "domain": "domain:" + DOMAIN, "all": "all"}
 BLOCK = {"blocked": "Unpaid"}
 ELSEWHERE = {"networks": ["192.0.2.0/24"]}
+SEND_ONLY, NO_SEND = {"scope": "send-only"}, {"scope": "no-send"}
 HAS_SIEVE = os.path.exists(WORKER)
 NUMBERS = itertools.count()
 
@@ -163,7 +164,7 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
         try:
             yield
         finally:
-            self.admin.request("PUT", page, {"blocked": None, "networks": []})
+            self.admin.request("PUT", page, {"blocked": None, "networks": [], "scope": "all"})
 
 
 class User:

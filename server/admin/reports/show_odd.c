@@ -147,6 +147,14 @@ static const char *reason_of(const char *what)
 		{ "blocked", "the account is blocked" },
 		{ "network", "the client's address is not in the account's allowed networks "
 			     "(tidemark account networks)" },
+		{ "scope",
+		  "the scope of the account or application password excludes this service" },
+		{ "scram-no-verifier",
+		  "the client chose SCRAM, which cannot verify an imported hash or an external "
+		  "password (remove it from auth.mechanisms)" },
+		{ "scram-app-password",
+		  "the client chose SCRAM, which cannot verify an application password (remove it "
+		  "from auth.mechanisms), or the password is wrong" },
 		{ "other-server", "the external authentication server did not answer" },
 		{ "needs-app-password",
 		  "an application password is needed because of the second factor" },

@@ -1,8 +1,9 @@
-/* access_routes.c: {"blocked":"why", "networks":["192.0.2.0/24",..]}, or one of them; null and []
- * allow it again. */
+/* access_routes.c: {"blocked":"why", "networks":["192.0.2.0/24",..], "scope":"no-send"}, or some of
+ * them; null, [] and "all" allow it again. */
 #include "server/admin/routes/access_routes.h"
 
 #include "server/admin/pending.h"
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/request.h"
 #include "server/admin/restrictions.h"
 #include "server/config/network.h"
@@ -45,7 +46,9 @@ static bool is_good(const json_t *j)
 {
 	const json_t *blocked = json_object_get(j, "blocked");
 	const json_t *networks = json_object_get(j, "networks");
-	size_t known = (blocked != NULL ? 1u : 0u) + (networks != NULL ? 1u : 0u);
+	Tm__LoginScope scope;
+	size_t known = (blocked != NULL ? 1u : 0u) + (networks != NULL ? 1u : 0u) +
+		       (scope_json_take(json_object_get(j, "scope"), &scope) ? 1u : 0u);
 
 	return known > 0 && json_object_size(j) == known &&
 	       (blocked == NULL || json_is_null(blocked) || is_reason(blocked)) &&
@@ -61,6 +64,7 @@ static void take_change(const json_t *j, struct arena *arena, Tm__ChangeAccount 
 	c->set_blocked = blocked != NULL;
 	if (json_is_string(blocked))
 		c->blocked = arena_strdup(arena, span_str(json_string_value(blocked)));
+	c->set_scope = scope_json_take(json_object_get(j, "scope"), &c->scope);
 	c->set_networks = networks != NULL;
 	c->networks = arena_alloc(arena, (count + 1) * sizeof(*c->networks));
 	for (size_t i = 0; i < count; i++)
@@ -91,11 +95,11 @@ void access_put(struct account_routes *a, struct request *r)
 	struct pending *p = is_good(j) ? pending_about(a, r, r->name) : NULL;
 
 	if (!is_good(j))
-		request_error(
-			r, HTTP_BAD_REQUEST,
-			"invalid request body: send "
-			"{\"blocked\":\"REASON\",\"networks\":[\"192.0.2.0/24\",..]} or one of "
-			"these keys; \"blocked\":null and \"networks\":[] remove the restrictions");
+		request_error(r, HTTP_BAD_REQUEST,
+			      "invalid request body: send "
+			      "{\"blocked\":\"REASON\",\"networks\":[\"192.0.2.0/24\",..],"
+			      "\"scope\":\"" LOGIN_SCOPES "\"} or some of these keys; "
+			      "\"blocked\":null and \"networks\":[] remove the restrictions");
 	if (p != NULL)
 		send_change(p, r->user.right, j);
 	json_decref(j);
@@ -114,7 +118,7 @@ const char *access_sentence(const json_t *body)
 {
 	const json_t *blocked = json_object_get(body, "blocked");
 
-	if (json_object_get(body, "networks") != NULL)
+	if (json_object_get(body, "networks") != NULL || json_object_get(body, "scope") != NULL)
 		return "changed the login restrictions of {name} ({values})";
 	return json_is_null(blocked) ? "unblocked {name}"
 				     : "blocked {name} with the reason \"{.blocked}\"";

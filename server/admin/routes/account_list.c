@@ -2,6 +2,7 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/quota_json.h"
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/routes/account_search.h"
 #include "server/admin/routes/alias_search.h"
 #include "server/admin/routes/role_route.h"
@@ -50,6 +51,8 @@ static json_t *account_json(const Tm__ListedAccount *a)
 		(void)json_object_set_new(j, "blocked", json_string(a->blocked));
 	if (a->names > 0 && a->names <= NAME_STYLES)
 		(void)json_object_set_new(j, "names", json_string(name_styles[a->names - 1]));
+	if (a->scope != TM__LOGIN_SCOPE__SCOPE_ALL)
+		(void)json_object_set_new(j, "scope", json_string(scope_name(a->scope)));
 	if (a->n_networks > 0)
 		(void)json_object_set_new(j, "networks",
 					  admin_json_strings(a->networks, a->n_networks));

@@ -92,6 +92,8 @@ static void create(struct setting *s, struct ask *a)
 	}
 	if (c->limits != NULL || c->settings != NULL)
 		ask_needs(a, FEATURE_DOMAINS);
+	if (c->settings != NULL && c->settings->scope != TM__LOGIN_SCOPE__SCOPE_ALL)
+		ask_needs(a, FEATURE_LOGIN_SCOPES);
 	if (c->settings != NULL && c->settings->origin[0] != '\0')
 		ask_needs(a, FEATURE_RESTORE_SETTINGS);
 	member_send_op(a, on_created, s);

@@ -55,6 +55,8 @@ static bool take_access(const char *key, const json_t *j, struct arena *arena, T
 	json_decref(body);
 	if (change.set_blocked) {
 		c->settings->blocked = change.blocked;
+	} else if (change.set_scope) {
+		c->settings->scope = change.scope;
 	} else {
 		c->settings->n_networks = change.n_networks;
 		c->settings->networks = change.networks;
@@ -99,6 +101,7 @@ static const struct account_setting {
 	{ "groups", "a list of names", true, take_other },
 	{ "blocked", "a one-line reason, or null", false, take_access },
 	{ "networks", "a list of networks, such as 192.0.2.0/24", false, take_access },
+	{ "scope", "\"all\", \"send-only\" or \"no-send\"", false, take_access },
 	{ "names", "\"/\", \".\", \"INBOX/\", \"INBOX.\" or null", false, take_other },
 	{ "origin", "a short text that identifies the deleted account", true, take_origin },
 	{ "keep_deleted", "a number of days, or null", false, take_other },

@@ -7,6 +7,7 @@
 #include "server/admin/reports/audit_json.h"
 #include "server/admin/reports/node_poll.h"
 #include "server/admin/reports/quota_json.h"
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/reports/sending_report.h"
 #include "server/admin/reports/show_folders.h"
 #include "server/admin/reports/show_happened.h"
@@ -153,6 +154,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "second_factor", factor_json(row));
 	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
+	set(s, "scope", json_string(scope_name(row->scope)));
 	set(s, "groups", admin_json_strings(row->groups, row->n_groups));
 	set(s, "app_passwords", app_passwords_json(row));
 	next(s);

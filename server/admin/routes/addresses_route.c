@@ -5,6 +5,7 @@
 #include "server/admin/pending.h"
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/request.h"
+#include "server/admin/sender_audit.h"
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
 #include "server/front/account_entry.h"
@@ -38,14 +39,14 @@ static unsigned take_addresses(const struct request *r, const json_t *list, stru
 	return 0;
 }
 
-static void send_change(struct pending *p, struct span lines)
+static void send_change(struct pending *p, const struct request *r, struct span lines)
 {
 	Tm__SetMetadata *set = ask_op(p->ask, p->key, TM__OP__WHAT_SET_METADATA)->set_metadata;
 
 	account_entry_set(ask_arena(p->ask), set, entry, lines);
 	ask_needs(p->ask, FEATURE_EMAILS);
 	p->change = "addresses of an account changed";
-	ask_send_op(p->ask, pending_changed, p);
+	sender_audit_send_op(p, r, lines, pending_changed);
 }
 
 void addresses_put(struct account_routes *a, struct request *r)
@@ -65,7 +66,7 @@ void addresses_put(struct account_routes *a, struct request *r)
 			      "{\"addresses\":[\"info@example.org\",\"*@example.net\",..]} with at "
 			      "most 50 email addresses");
 	if (p != NULL)
-		send_change(p, buf_span(&lines));
+		send_change(p, r, buf_span(&lines));
 	buf_free(&lines);
 	json_decref(j);
 }

@@ -2,6 +2,7 @@
  * columns. */
 #include "server/admin/routes/api.h"
 
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/routes/access_routes.h"
 #include "server/admin/routes/account_list.h"
 #include "server/admin/routes/account_routes.h"
@@ -260,7 +261,8 @@ static const struct operation operations[] = {
 		     "until PUT /accounts/{name}/settings.",
 	  .body = "name*:string " PASSWORD
 		  " quota:NewQuota limits:NewLimits groups:[string] blocked:string? "
-		  "networks:[string] names:/|.|INBOX/|INBOX.? keep_deleted:days? origin:string",
+		  "networks:[string] names:/|.|INBOX/|INBOX.? keep_deleted:days? origin:string "
+		  "scope:" LOGIN_SCOPES,
 	  .status = 201, .answer = "name*:string", .faults = "409 503" },
 	{ "GET", "/accounts/{name}", account_show, .roles = FOR_STAFF,
 	  .summary = "Get the details of an account for support staff: warnings, usage, folders, "
@@ -283,8 +285,10 @@ static const struct operation operations[] = {
 		     "that try to log in. Setting `blocked` to null and `networks` to [] removes "
 		     "the restrictions. Omitted keys are left unchanged. A domain token cannot "
 		     "change the operator's block or list of networks, and a note is appended to "
-		     "its reason.",
-	  .body = "blocked:string? networks:[string]", .status = 204, .faults = "404 409 503" },
+		     "its reason. `scope` limits logins to SMTP (`send-only`), or forbids SMTP and "
+		     "JMAP submissions (`no-send`). A domain token cannot change the operator's.",
+	  .body = "blocked:string? networks:[string] scope:" LOGIN_SCOPES, .status = 204,
+	  .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/addresses", addresses_get, .roles = FOR_STAFF,
 	  .summary = "List the addresses that an account may send from by JMAP, in addition to "
 		     "its own address.",
@@ -307,8 +311,8 @@ static const struct operation operations[] = {
 		     "another server, no password is generated. An account can have at most five "
 		     "such imported ones. In the console, staff must add their `password` to a "
 		     "request for their own account.",
-	  .body = "name*:string hash:string", .answer = "name*:string password:string",
-	  .faults = "404 409 503" },
+	  .body = "name*:string hash:string scope:" LOGIN_SCOPES,
+	  .answer = "name*:string password:string", .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/app-passwords/{app...}", app_password_delete,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .audit = "revoked the application password \"{item}\" of {name}",

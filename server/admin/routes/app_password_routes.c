@@ -4,6 +4,7 @@
 #include "server/admin/pending.h"
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/audit_json.h"
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/routes/account_password.h"
 #include "server/admin/routes/account_secret.h"
 #include "server/auth/password_hash.h"
@@ -35,9 +36,9 @@ json_t *app_passwords_json(const Tm__AccountRow *row)
 		const Tm__AppPassword *a = row->app_passwords[i];
 
 		(void)json_array_append_new(
-			list, json_pack("{s:s, s:I, s:o, s:o}", "name", a->name, "created",
-					(json_int_t)a->created, "created_by",
-					audit_person_json(a->created_by), "last_used",
+			list, json_pack("{s:s, s:s, s:I, s:o, s:o}", "name", a->name, "scope",
+					scope_name(a->scope), "created", (json_int_t)a->created,
+					"created_by", audit_person_json(a->created_by), "last_used",
 					admin_json_or_null(a->last_used)));
 	}
 	return list;
@@ -144,7 +145,8 @@ static char *hash_of(struct app *app, const char *given)
 	return copy;
 }
 
-static void add(struct pending *p, struct request *r, const char *name, const char *hash)
+static void add(struct pending *p, struct request *r, const char *name, const char *hash,
+		Tm__LoginScope scope)
 {
 	struct app *app = app_of(p, name, "application password added");
 	Tm__ChangeAccount *change = change_of(app);
@@ -153,6 +155,9 @@ static void add(struct pending *p, struct request *r, const char *name, const ch
 	change->app_password->hash = hash_of(app, hash);
 	if (hash != NULL)
 		ask_needs(p->ask, password_hash_feature(span_str(hash)));
+	change->app_password->scope = scope;
+	if (scope != TM__LOGIN_SCOPE__SCOPE_ALL)
+		ask_needs(p->ask, FEATURE_LOGIN_SCOPES);
 	ask_send_op(p->ask, on_changed, app);
 }
 
@@ -185,23 +190,27 @@ void app_password_delete(struct account_routes *a, struct request *r)
 
 /* ---- what is asked ---- */
 
-/* {"name":"phone"}, or with the "hash" that it had on another server. */
+/* {"name":"phone"}, perhaps with a "scope", or the "hash" that it had on another server. */
 void app_password_post(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	const char *name = json_string_value(json_object_get(j, "name"));
 	const struct account_secret s = { .hash = account_secret_hash(j) };
+	Tm__LoginScope scope = TM__LOGIN_SCOPE__SCOPE_ALL;
+	size_t known = (s.hash == NULL ? 1u : 2u) +
+		       (scope_json_take(json_object_get(j, "scope"), &scope) ? 1u : 0u);
 	struct pending *p;
 
-	if (json_object_size(j) != (s.hash == NULL ? 1 : 2) || !is_app_name(name))
+	if (json_object_size(j) != known || !is_app_name(name))
 		request_error(
 			r, HTTP_BAD_REQUEST,
 			"invalid request body: send {\"name\":\"phone\"} with no slash in the "
-			"name; add \"hash\" to import a password hash from another server");
+			"name; add \"hash\" to import a password hash from another server, or "
+			"\"scope\":\"" LOGIN_SCOPES "\"");
 	else if (s.hash != NULL && account_secret_fault(&s) != NULL)
 		request_error(r, HTTP_BAD_REQUEST, account_secret_fault(&s));
 	else if ((p = pending_about(a, r, r->name)) != NULL)
-		add(p, r, name, s.hash);
+		add(p, r, name, s.hash, scope);
 	json_decref(j);
 }
 

@@ -1,5 +1,7 @@
 #include "server/admin/routes/openapi_schema.h"
 
+#include "server/admin/reports/scope_json.h"
+
 #include <assert.h>
 #include <glib.h>
 #include <stdbool.h>
@@ -202,7 +204,7 @@ static const struct named {
 	  "account was found.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "suspended:boolean groups:[string] blocked:string names:string networks:[string] "
-	  "alias:string last_login:time role:" ACCOUNT_ROLES },
+	  "scope:" LOGIN_SCOPES " alias:string last_login:time role:" ACCOUNT_ROLES },
 	{ "Domain",
 	  "`name` is the ASCII spelling. `mail` tells what happens to incoming mail. A null limit "
 	  "means no limit. `max_storage` bounds `allocated`, the sum of the accounts' storage "
@@ -263,7 +265,7 @@ static const struct named {
 	  "aliases:SendCounter" },
 	{ "AppPassword",
 	  "An application password. `last_used` is null if the password was never used.",
-	  "name*:string created*:time created_by*:string? last_used*:time?" },
+	  "name*:string created*:time created_by*:string? last_used*:time? scope*:" LOGIN_SCOPES },
 	{ "Secured",
 	  "`password` is present if it was generated. `warnings` name what the server could not "
 	  "end.",
@@ -292,7 +294,8 @@ static const struct named {
 	  "id*:string who*:string folders*:[string]" },
 	{ "AuditEntry",
 	  "`text` is a sentence for people. In a `reset`, staff has set or obtained a credential, "
-	  "and in a `reading`, it has seen subjects. `count` exceeds 1 in a summary of old "
+	  "and in a `reading`, it has seen subjects or logged in as a master user. "
+	  "`count` exceeds 1 in a summary of old "
 	  "entries, whose `by` is null if they are of several people. Only the operator sees the "
 	  "`address` of its staff.",
 	  "time*:time kind*:change|reset|reading text*:string by*:string? role*:string? "
@@ -313,6 +316,7 @@ static const struct named {
 	  "account has an `origin`, and is closed while `restoring` is true.",
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
+	  "scope*:" LOGIN_SCOPES " "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "

@@ -3,11 +3,13 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/domain_json.h"
 #include "server/admin/reports/row_json.h"
+#include "server/admin/reports/scope_json.h"
 #include "server/admin/routes/access_routes.h"
 #include "server/admin/routes/account_settings.h"
 #include "server/admin/routes/domain_change.h"
 #include "server/admin/routes/keep_route.h"
 #include "server/admin/routes/key_request.h"
+#include "server/admin/sender_audit.h"
 #include "server/auth/password_hash.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/limits.h"
@@ -31,7 +33,8 @@ static void *content_of(json_t *body, const ProtobufCMessageDescriptor *type, st
 static bool has_valid_credentials(const Tm__AccountRow *row)
 {
 	for (size_t i = 0; i < row->n_app_passwords; i++)
-		if (password_hash_fault(span_str(row->app_passwords[i]->hash)) != NULL)
+		if (password_hash_fault(span_str(row->app_passwords[i]->hash)) != NULL ||
+		    scope_name(row->app_passwords[i]->scope) == NULL)
 			return false;
 	return row->n_app_passwords <= APP_PASSWORDS_MAX && row->n_verifiers <= SCRAM_HASHES &&
 	       (row->hash[0] == '\0' || password_hash_fault(span_str(row->hash)) == NULL) &&
@@ -49,7 +52,8 @@ static bool has_valid_settings(Tm__AccountRow *row, struct arena *a)
 	json_t *days = row->keep_deleted == 0 ? json_null() : json_integer(row->keep_deleted - 1);
 	bool is_valid = access_json_take(access, a, &unused) &&
 			account_groups_take(groups, a, row) &&
-			keep_json_take(days, &row->keep_deleted) && row->names <= NAME_STYLES;
+			keep_json_take(days, &row->keep_deleted) && row->names <= NAME_STYLES &&
+			scope_name(row->scope) != NULL;
 
 	json_decref(access);
 	json_decref(groups);
@@ -77,6 +81,14 @@ static bool is_valid_account(const Tm__RestoreAccount *op, struct arena *a)
 		if (!is_valid_server_entry(op->entries[i]))
 			return false;
 	return has_valid_credentials(op->row) && has_valid_settings(op->row, a);
+}
+
+static struct span saved_addresses(const Tm__RestoreAccount *op)
+{
+	for (size_t i = op->n_entries; i-- > 0;)
+		if (strcmp(op->entries[i]->name, ENTRY_ADDRESSES) == 0)
+			return span_of(op->entries[i]->value.data, op->entries[i]->value.len);
+	return span_str("");
 }
 
 static void on_account_restored(void *pending, struct ask *a, const Tm__OpResult *r)
@@ -108,7 +120,7 @@ void saved_account_put(struct account_routes *a, struct request *r)
 			arena_copy_message(ask_arena(p->ask), &op->base);
 		p->change = "settings of an account restored";
 		ask_needs(p->ask, FEATURE_RESTORE_SETTINGS);
-		ask_send_op(p->ask, on_account_restored, p);
+		sender_audit_send_op(p, r, saved_addresses(op), on_account_restored);
 	}
 	arena_wipe(&arena);
 	json_decref(body);

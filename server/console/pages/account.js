@@ -3,7 +3,7 @@ import * as action from './account_actions.js';
 import { foldersCard, usageTiles } from './account_tables.js';
 import { KEEP_DELETED_DAYS } from './accounts.js';
 import { accountAliasesCard } from './aliases.js';
-import { ROLES, domainLink, may } from './api.js';
+import { ROLES, SCOPES, domainLink, may } from './api.js';
 import { h } from './dom.js';
 import { counted, date, domainOf, size, time } from './format.js';
 import { button, card, columns, facts, notice, rowButton } from './widgets.js';
@@ -43,6 +43,7 @@ function settingsCard(account) {
             ['Blocked: ', h('bdi', account.blocked)],
             edit('Unblock', 'account', action.unblock),
           ],
+      ['Scope', SCOPES[account.scope ?? 'all'], edit('Change', 'scope', action.setScope)],
       [
         'Quota',
         limit == null ? 'No storage limit' : size(limit),

@@ -1,7 +1,7 @@
 // account_actions.js: the dialogs with which an administrator changes an account. Each function
 // takes the result of GET /accounts/NAME.
 import { addressField, revealLogin } from './accounts.js';
-import { ROLES, accountLink, may, path, post, put, remove, session } from './api.js';
+import { ROLES, SCOPES, accountLink, may, path, post, put, remove, session } from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, domainOf, parseCount, size } from './format.js';
 import { ask, assignedPasswordField, confirm, countField, field, sizeField } from './forms.js';
@@ -99,6 +99,22 @@ export const unblock = account =>
   changed(
     put(`${baseOf(account)}/access`, { blocked: null }).then(() => true),
     'The account is no longer blocked.',
+  );
+
+export const setScope = account =>
+  changed(
+    ask('Change scope', {
+      content: [
+        field('scope', 'Scope', {
+          value: account.scope ?? 'all',
+          options: Object.entries(SCOPES),
+          hint: 'It applies to all passwords of the account, and a change ends all sessions. An account that may only send cannot sign in here.',
+        }),
+      ],
+      submitLabel: 'Save',
+      submit: body => put(`${baseOf(account)}/access`, body),
+    }),
+    'The scope was saved.',
   );
 
 // Only the limits that were edited are sent, so that the others keep following their defaults.

@@ -15,6 +15,11 @@ const LOGIN_FAILURES = {
   'other-server': 'The external authentication server did not respond',
   blocked: 'The account is blocked',
   network: 'Login from this network is not allowed',
+  scope: 'Outside the scope of the account or application password',
+  'scram-no-verifier':
+    'The client chose SCRAM, which cannot verify an imported hash or an external password',
+  'scram-app-password':
+    'The client chose SCRAM, which cannot verify an application password, or the password is wrong',
   expired: 'The password has expired',
   token: 'Invalid token',
   tls: 'The client did not use encryption',

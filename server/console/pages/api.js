@@ -10,6 +10,11 @@ const PERMISSIONS = {
   host: ['operator', 'support'], // clear the recipient counts of a domain
   operate: ['operator'],
 };
+export const SCOPES = {
+  all: 'Everything',
+  'send-only': 'Only sending (SMTP)',
+  'no-send': 'Everything except sending',
+};
 export const ROLES = {
   user: 'User',
   'domain-admin': 'Domain administrator',

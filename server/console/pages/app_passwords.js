@@ -1,5 +1,5 @@
 // app_passwords.js: the application passwords of an account, for its user and for administrators.
-import { item, may, post, remove, session } from './api.js';
+import { SCOPES, item, may, post, remove, session } from './api.js';
 import { sentence } from './dom.js';
 import { time } from './format.js';
 import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
@@ -13,6 +13,12 @@ async function create({ base, name }) {
       field('name', 'Name', {
         required: true,
         hint: 'The device or application that will use it, such as “phone”.',
+      }),
+      field('scope', 'Scope', {
+        value: 'all',
+        options: Object.entries(SCOPES),
+        parse: scope => (scope === 'all' ? undefined : scope), // Older nodes refuse the key.
+        hint: 'A printer only needs to send, and a backup tool does not need to.',
       }),
       session.account && session.name === name && ownPasswordField(),
     ],
@@ -54,6 +60,7 @@ export function appPasswordsSection(account) {
     table(
       [
         ['Name', each => each.name],
+        ['Scope', each => SCOPES[each.scope ?? 'all']],
         ['Created', each => time(each.created)],
         ['Created by', each => each.created_by ?? 'Not recorded'],
         ['Last used', each => time(each.last_used)],

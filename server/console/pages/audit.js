@@ -46,7 +46,7 @@ export const auditPage = () => [
 export const auditSection = account =>
   logCard(
     `${account.base}/audit`,
-    'Who changed this account, and who viewed the subjects of its messages. Changes made in a mail client are not listed.',
+    'Who changed this account, viewed the subjects of its messages, or logged in as a master user. Changes made in a mail client are not listed.',
   );
 
 export const resetsSection = account =>

@@ -361,6 +361,8 @@ static void begin(struct jmap_call *c)
 
 	if (error != NULL) {
 		refuse(c, error);
+	} else if (c->dialog->who.credential.cannot_send) {
+		refuse(c, set_error("forbiddenToSend", "This login may not send mail"));
 	} else if (s->is_relay_down) {
 		refuse_for_now(c);
 	} else {

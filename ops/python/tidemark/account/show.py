@@ -8,7 +8,14 @@ from tidemark.terminal import Terminal, clean, mail_size, time_text
 
 Item = dict[str, Any]
 
+SCRAM_REASONS = {
+    "scram-no-verifier": "the client chose SCRAM, which cannot verify an imported hash or an "
+                         "external password",
+    "scram-app-password": "the client chose SCRAM, which cannot verify an application password, "
+                          "or the password is wrong",
+}
 REASONS = {  # of a login that failed
+    **SCRAM_REASONS,
     "password": "wrong password",
     "no-account": "no such account",
     "needs-app-password": "an application password is needed because of the second factor",
@@ -18,6 +25,7 @@ REASONS = {  # of a login that failed
     "other-server": "the external authentication server did not respond",
     "blocked": "the account is blocked",
     "network": "login from this network is not allowed",
+    "scope": "outside the scope of the account or application password",
     "expired": "the password has expired",
     "token": "invalid token",
     "tls": "the client did not use TLS",
@@ -176,7 +184,8 @@ def password_lines(account: Item) -> list[str]:
 
 def app_rows(account: Item) -> Iterator[list[str]]:
     for a in account["app_passwords"]:
-        yield [clean(a["name"]), "created " + made(a["created"], a.get("created_by")),
+        scope = "" if a.get("scope", "all") == "all" else " (%s)" % a["scope"]
+        yield [clean(a["name"]) + scope, "created " + made(a["created"], a.get("created_by")),
                "last used " + at(a["last_used"])]
 
 
@@ -231,6 +240,8 @@ def title(terminal: Terminal, account: Item) -> list[str]:
                      ("" if account["forwarding"]["keep_copy"] else " without a copy"))
     if account["groups"]:
         facts.append("groups: " + clean(", ".join(account["groups"])))
+    if account.get("scope", "all") != "all":
+        facts.append("scope: " + account["scope"])
     if account["networks"]:
         facts.append("logins only from " + clean(", ".join(account["networks"])))
     return [terminal.paint(clean(account["name"]), "bold") + "  " + "; ".join(facts),

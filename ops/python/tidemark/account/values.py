@@ -15,6 +15,7 @@ Limit = Union[int, str, None]  # None: there is none; "default": that of the con
 
 SIZES = ("--storage", "--traffic")
 ROLES = ("operator", "support", "domain-admin", "user")
+SCOPES = ("all", "send-only", "no-send")
 
 
 def limit(option: str, value: str) -> Limit:
@@ -63,10 +64,18 @@ def networks(name: str, word: str) -> list[str]:
     return [network_of(one) for one in split(name, word)]
 
 
-def role(_: str, word: str) -> str:
-    if word.lower() not in ROLES:
-        raise Usage("'%s' is not a role; specify one of: %s" % (word, ", ".join(ROLES)))
+def one_of(choices: tuple[str, ...], kind: str, word: str) -> str:
+    if word.lower() not in choices:
+        raise Usage("'%s' is not a %s; specify one of: %s" % (word, kind, ", ".join(choices)))
     return word.lower()
+
+
+def role(_: str, word: str) -> str:
+    return one_of(ROLES, "role", word)
+
+
+def scope(_: str, word: str) -> str:
+    return one_of(SCOPES, "scope", word)
 
 
 def readable(option: str, path: str) -> str:

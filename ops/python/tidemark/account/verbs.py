@@ -112,8 +112,10 @@ class Account:
     def app_password(self) -> None:
         page = self.page + "/app-passwords"
         action = self.said.last_of("new", "revoke")
+        if self.said.scope and action != "new":
+            raise Usage("--scope needs --new")
         if action == "new":
-            self.ask("POST", page, {"name": self.said.new})
+            self.ask("POST", page, {"name": self.said.new, **self.said.only("scope")})
         elif action == "revoke":
             self.ask("DELETE", page + "/" + path_part(self.said.revoke))
         else:
@@ -165,6 +167,13 @@ class Account:
 
     def networks(self) -> None:
         self.change("PUT", self.page + "/access", {"networks": self.words()}, "changed")
+
+    def scope(self) -> None:
+        if self.said.scope:
+            self.change("PUT", self.page + "/access", {"scope": self.said.scope}, "changed")
+        else:
+            account = self.admin.get(self.page)
+            print_json({"name": account["name"], "scope": account.get("scope", "all")})
 
     def addresses(self) -> None:
         page, words = self.page + "/addresses", self.words()

@@ -14,6 +14,7 @@ from tidemark.migrate.admin import page_of
 FORWARDING = SENDING + "forwarding"
 ROLES = ("user", "domain-admin", "support", "operator")
 NAME_STYLES = (None, "/", ".", "INBOX/", "INBOX.")
+UNSCOPED = "The scope of this account could not be restored"
 NO_LIMIT = 2**64 - 1
 FIRST_LIMIT = 27  # among the numbers of a counter (storage/base/send_counter.h)
 
@@ -63,7 +64,15 @@ def send_singly(r: Recreation, name: str, row: Json, entries: dict[str, str]) ->
         if body:
             r.admin.ask("PUT", page_of(name, page), body)
     for app in row["app_passwords"]:
-        r.admin.post(page_of(name, "/app-passwords"), {"name": app["name"], "hash": app["hash"]})
+        if app.get("scope"):
+            r.omit("the application password %s of %s" % (app["name"], name),
+                   "it has a scope, and the cluster is not finalized")
+        else:
+            r.admin.post(page_of(name, "/app-passwords"),
+                         {"name": app["name"], "hash": app["hash"]})
+    if row.get("scope"):
+        row = {**row, "blocked": row["blocked"] or UNSCOPED}
+        r.omit("the scope of " + name, "the cluster is not finalized, so the account stays blocked")
     if row["secured"]:
         r.omit("the revocation of the access tokens of " + name,
                "the cluster is not finalized; secure the account again")

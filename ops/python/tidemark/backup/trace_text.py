@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any, Protocol
 
+from tidemark.account.show import SCRAM_REASONS
 from tidemark.backup.traced import Step, TracedMail, about_of
 from tidemark.backup.words import size_text, time_text
 from tidemark.terminal import clean
@@ -267,3 +268,13 @@ def print_attempts(attempts: list[dict[str, Any]]) -> None:
     for a in attempts:
         print("  %s  %s%s" % (time_text(a["last"]), ATTEMPTS[a["what"]] % shown(
             a["tried"] or a["detail"]), " (%d times)" % a["times"] if a["times"] > 1 else ""))
+
+
+def print_scram_failures(failures: list[dict[str, Any]]) -> None:
+    if not failures:
+        return
+    print("Failed logins")
+    for f in failures:
+        print("  %s  %s from %s: %s" % (time_text(f["last"]), f["service"].upper(),
+                                        shown(f["address"]), SCRAM_REASONS[f["what"]]))
+    print("  note: remove SCRAM from auth.mechanisms, or set the client to PLAIN")

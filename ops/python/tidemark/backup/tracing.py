@@ -7,9 +7,10 @@ import math
 import time
 from typing import Any
 
+from tidemark.account.show import SCRAM_REASONS
 from tidemark.backup.commands import guarded
 from tidemark.backup.trace_text import (ATTEMPTS, print_attempts, print_folder_steps, print_mails,
-                                        print_worded)
+                                        print_scram_failures, print_worded)
 from tidemark.backup.traced import Trace, about_of, read_trace
 from tidemark.backup.words import DAY_SECONDS, counted, moment_of, time_text
 from tidemark.cli.parser import Given
@@ -95,14 +96,18 @@ def run(o: Given) -> int:
     mails, folders = trace.mails, trace.folder_steps
     is_answered = bool(mails and (o.search or o.message_id or o.subject))
     attempts = [] if is_answered else unrecorded_attempts(report, trace, o, since)
+    logins = [] if is_answered else [f for f in report["failures"]
+                                     if f["what"] in SCRAM_REASONS and f["last"] >= since]
     if o.json:
         print(json.dumps({"account": name, "since": trace.began, "mails": [
             {**m.about, "steps": [s.json() for s in m.steps], "folders": m.folders}
-            for m in mails], "folder_steps": [s.json() for s in folders], "attempts": attempts}))
+            for m in mails], "folder_steps": [s.json() for s in folders], "attempts": attempts,
+            **({"failed_logins": logins} if logins else {})}))
     else:
         print_mails(trace, mails, name, trace.sent_folders)
         print_folder_steps(folders, name)
         print_attempts(attempts)
+        print_scram_failures(logins)
     if trace.is_truncated:
         say("the account history is too long to be traced whole, so some events are missing; "
             "GET %s lists them all" % page_of(name, "/history"))

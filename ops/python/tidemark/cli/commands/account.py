@@ -75,9 +75,11 @@ COMMAND = Command(
           log in without knowing the account's main password.""", (NAME,),
           (Option("--new", "LABEL", """Create an application password and print it. It cannot
                   be displayed again."""),
+           Option("--scope", "SCOPE", """Limit the new password to send-only or no-send, as
+                  `account scope` limits an account.""", values.scope),
            Option("--revoke", "LABEL", """Delete this application password and end all sessions
                   of the account.""")),
-          """Prints {"app_passwords":[{"name":LABEL,"created":..,"created_by":..,
+          """Prints {"app_passwords":[{"name":LABEL,"scope":..,"created":..,"created_by":..,
           "last_used":..},..]}, or
           {"name":LABEL,"password":..} for a new password. last_used is accurate to the hour,
           and is null if the password was never used."""),
@@ -163,6 +165,13 @@ COMMAND = Command(
           """Restricts the account's logins to the given networks, such as 192.0.2.0/24
           2001:db8::/32. If you specify no network, logins are allowed from any address.""",
           (NAME, Word("NETWORK", "lists", "", values.networks, repeat=True)), json=CHANGED),
+     Verb("scope", "limit an account to sending, or to everything but sending",
+          "account.verbs:Account.scope",
+          """Sets what the account's logins may do: send-only (only SMTP), no-send (everything
+          except SMTP and JMAP submissions) or all, which is the default. A change ends the
+          account's sessions. Without SCOPE, the command shows the current one.""",
+          (NAME, Word("SCOPE", "scope", "", values.scope)),
+          json=CHANGED + ' Without SCOPE, it prints {"name":..,"scope":SCOPE}.'),
      Verb("addresses", "show or set an account's additional sender addresses",
           "account.verbs:Account.addresses",
           """Sets the sender addresses that the account may use over JMAP in addition to its

@@ -10,7 +10,8 @@ COMMAND = Command(
           the message as read, or flagged, moved, copied or deleted it, with their IP
           addresses. The last line names the folders that contain the message now. The command
           also lists messages that were discarded, rejected, deferred or sent by JMAP, and
-          folders that were deleted or renamed.
+          folders that were deleted or renamed. It names the cause of logins that failed because
+          the client chose SCRAM.
 
           The configuration option history.days sets how long the server keeps the account
           history. The exit code is 1 if no message or folder matches.""",
@@ -31,6 +32,7 @@ COMMAND = Command(
            ADMIN,
            TOKEN),
           """With --json, the output is {"account":..,"since":..,"mails":[{"subject":..,
-          "steps":[..],"folders":[..]},..],"folder_steps":[..],"attempts":[..]}.""",
+          "steps":[..],"folders":[..]},..],"folder_steps":[..],"attempts":[..]}, with
+          "failed_logins":[..] if there are any.""",
           forms=("ACCOUNT [--message-id ID | --subject TEXT | --folder NAME] [option]...",)),),
     usage_exit=2, abbreviations=True)
