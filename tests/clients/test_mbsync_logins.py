@@ -9,7 +9,8 @@ from lib.mtac import edit_config, tidemark
 from lib.server import Server, binary
 from programs import need, run
 from sync_configs import MBSYNC_CONFIG
-from tidemark.configuration import Configuration
+from tidemark.cluster import run as local
+from tidemark.configuration import WITHOUT_SCRAM, Configuration
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -56,3 +57,14 @@ def test_trace_names_scram_and_a_new_configuration_omits_it(own_server: Server,
     s.start()
     for name, password, _ in logins:
         assert lists_folders(s, tmp_path, name, password)
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_tidemark_run_omits_scram_only_in_a_new_directory(tmp_path: pathlib.Path,
+                                                          is_new: bool) -> None:
+    config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+    if not is_new:
+        config.replace("auth: {plaintext_on_loopback: true}\n")
+    for _ in "first", "second":
+        local.Server(local.Said(data=str(tmp_path)), binary()).write_config()
+        assert (WITHOUT_SCRAM in config.text()) == is_new
