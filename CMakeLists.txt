@@ -111,7 +111,7 @@ endif()
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
-	cjose libcdb liboath libqrencode libidn2 liblz4 libzstd)
+	cjose libcdb liboath libqrencode libidn2 liblz4 libzstd ldap)
 # Later versions of GLib deprecate functions whose replacements Debian 12 does not have.
 if(LIBS_glib-2.0_VERSION VERSION_GREATER_EQUAL 2.75)
 	add_compile_definitions(GLIB_VERSION_MIN_REQUIRED=GLIB_VERSION_2_74)

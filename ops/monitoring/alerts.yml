@@ -482,8 +482,8 @@ groups:
           summary: "{{ $value }} nodes of {{ $labels.job }} get no answer from the password server"
           condition: The external authentication server does not answer most of a node's requests.
           description: >-
-            Users cannot log in unless their login is cached. Check Dovecot's authentication
-            service with its database, or the HTTP service. Run
+            Users cannot log in unless their login is cached. Check the LDAP servers, Dovecot's
+            authentication service with its database, or the HTTP service. Run
             `journalctl -u tidemarkd -g 'no (answer|connection)|outcome=unavailable'` to see the
             errors and the affected accounts.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpasswordserverdown

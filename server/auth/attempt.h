@@ -72,6 +72,7 @@ struct auth_attempt {
 	int64_t last_login, password_used, secured; /* as in the account's row */
 	uint32_t userdb_limits;                     /* likewise */
 	bool follows_userdb;                        /* the userdb has yet to confirm the account */
+	bool rereads_row;                           /* the userdb has changed the account */
 	struct loop_deferred deferred;
 	struct throttle_turn turn;
 	unsigned looks; /* how often it asked for it */

@@ -73,7 +73,7 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	t->password_used = row->password_used;
 	t->secured = row->secured;
 	t->userdb_limits = row->userdb_limits;
-	t->follows_userdb = userdb_is_followed(t->peer.front, row);
+	t->follows_userdb = !t->rereads_row && userdb_is_followed(t->peer.front, row);
 	t->has_password = attempt_has_password(row);
 	t->who = (struct auth_account){ .key = span_str(t->key),
 					.id = { row->id },
@@ -214,6 +214,25 @@ static void check_ticket(struct auth_attempt *t, const Tm__AccountRow *row)
 	admit(t);
 }
 
+/* The groups are part of the credentials, so the session needs those that the userdb has just set.
+ * If anything else has changed meanwhile, such as a password, the client must log in again. */
+static void take_new_groups(struct auth_attempt *t, const Tm__AccountRow *row)
+{
+	Tm__AccountRow before = TM__ACCOUNT_ROW__INIT;
+
+	if (row != NULL)
+		before = *row;
+	before.groups = t->groups;
+	before.n_groups = t->who.group_count;
+	if (row == NULL || row->id != t->who.id.v ||
+	    account_credentials(&before) != t->who.credentials) {
+		attempt_finish(t, AUTH_UNAVAILABLE);
+		return;
+	}
+	take_who(t, row);
+	admit(t);
+}
+
 static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row);
 static void on_master(struct auth_attempt *t, const Tm__AccountRow *row);
 
@@ -221,7 +240,7 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 {
 	bool there = f->outcome == TM__OUTCOME__DONE && f->account != NULL;
 
-	if (attempt_weigh(t, f))
+	if (!t->rereads_row && attempt_weigh(t, f))
 		return;
 	attempt_take_own_names(t, f);
 	if (t->imports && (there || f->outcome == TM__OUTCOME__NO_ACCOUNT)) {
@@ -232,6 +251,8 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 		attempt_finish(t, AUTH_UNAVAILABLE);
 	else if (t->has_ticket)
 		check_ticket(t, there ? f->account : NULL);
+	else if (t->rereads_row)
+		take_new_groups(t, there ? f->account : NULL);
 	else if (t->entering)
 		on_entered(t, there ? f->account : NULL);
 	else if (t->checks_master)
@@ -550,6 +571,9 @@ static void on_userdb(void *data, enum userdb_verdict verdict)
 	} else if (verdict == USERDB_REMOVED && t->master == NULL) {
 		t->why = g_strdup("This account has been removed");
 		attempt_finish(t, AUTH_BLOCKED);
+	} else if (verdict == USERDB_CHANGED) {
+		t->rereads_row = true;
+		attempt_read_row(t, t->current_name);
 	} else {
 		admit(t);
 	}
@@ -557,8 +581,9 @@ static void on_userdb(void *data, enum userdb_verdict verdict)
 
 static void ask_userdb(struct auth_attempt *t)
 {
-	const struct userdb_account account = { t->key, t->current_name, t->who.id,
-						t->userdb_limits };
+	const struct userdb_account account = { t->key,    t->current_name,
+						t->who.id, t->userdb_limits,
+						t->groups, t->who.group_count };
 
 	t->state = ASKING;
 	userdb_follow(t->peer.front, &account, &(struct userdb_requester){ on_userdb, on_gone, t });

@@ -608,7 +608,7 @@ static void on_named_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 		finish(r, &no_partition);
 }
 
-/* ---- accounts that follow Dovecot's userdb ---- */
+/* ---- accounts that follow the userdb ---- */
 
 static void on_account_reread(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
@@ -632,7 +632,7 @@ static void on_userdb_verdict(void *data, enum userdb_verdict verdict)
 		resolver_free(r);
 	else if (verdict == USERDB_KNOWN)
 		take_account(r, r->match, r->match_detail);
-	else if (verdict == USERDB_QUOTA_CHANGED)
+	else if (verdict == USERDB_CHANGED)
 		name_read_key(ask_of(r), r->match->account->name, &q, on_account_reread, r);
 	else if (verdict == USERDB_UNAVAILABLE)
 		finish(r, &no_server);
@@ -648,10 +648,11 @@ static bool ask_userdb_first(struct resolver *r, const Tm__ReadFrame *f, const c
 	if (r->has_asked_userdb || r->is_callers_ask || is_for_sender(r) ||
 	    !userdb_is_followed(r->front, f->account))
 		return false;
-	const struct userdb_account account = { f->account->name,
-						account_current_name(f->account),
-						{ f->account->id },
-						f->account->userdb_limits };
+	const struct userdb_account account = {
+		f->account->name,   account_current_name(f->account),
+		{ f->account->id }, f->account->userdb_limits,
+		f->account->groups, f->account->n_groups
+	};
 
 	r->match = arena_copy_message(&r->arena, &f->base);
 	r->match_detail = detail;

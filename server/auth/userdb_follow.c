@@ -1,6 +1,7 @@
 /* userdb_follow.c
  *
- *	look_up_entry() -> on_entry() -> on_current_quota() -> on_quota_set() -> record_origin()
+ *	look_up_entry() -> on_entry() -> on_groups_set() -> on_current_quota() -> on_quota_set()
+ *	-> record_origin()
  *
  * The steps that have nothing to change are skipped. If one fails, the next lookup repeats it. */
 #include "server/auth/userdb_follow.h"
@@ -11,7 +12,10 @@
 #include "server/directory/members.h"
 #include "server/front/ask.h"
 #include "storage/base/account_row.h"
+#include "storage/base/err.h"
+#include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/names.h"
 
 #include <glib.h>
 
@@ -19,8 +23,10 @@ struct following {
 	struct front *front;
 	struct userdb_requester requester;
 	char *key, *name;
+	char **groups; /* of the account */
 	account_id id;
-	bool is_respelled;          /* `name` is the other spelling of the domain */
+	bool is_respelled; /* `name` is the other spelling of the domain */
+	bool skips_cache;
 	uint32_t copied, specified; /* limits, as in SetQuota.about: earlier, and in the entry */
 	struct quota quota;         /* of the entry */
 	enum userdb_verdict verdict;
@@ -46,6 +52,7 @@ static void free_following(struct following *w)
 {
 	g_free(w->key);
 	g_free(w->name);
+	g_strfreev(w->groups);
 	g_free(w);
 }
 
@@ -89,13 +96,13 @@ static void on_quota_set(void *data, struct ask *a, const Tm__OpResult *r)
 	struct following *w = data;
 
 	if (r->outcome != TM__OUTCOME__DONE) {
-		log_warn("cannot apply the quota from Dovecot's userdb",
-			 LOG_STR("account", w->name), LOG_STR("why", r->text));
-		finish_following(w, USERDB_KNOWN);
+		log_warn("cannot apply the quota from the userdb", LOG_STR("account", w->name),
+			 LOG_STR("why", r->text));
+		finish_following(w, w->verdict);
 		return;
 	}
-	log_info("quota changed to that in Dovecot's userdb", LOG_STR("account", w->name));
-	w->verdict = USERDB_QUOTA_CHANGED;
+	log_info("quota changed to that in the userdb", LOG_STR("account", w->name));
+	w->verdict = USERDB_CHANGED;
 	record_origin(w, a);
 }
 
@@ -105,7 +112,7 @@ static void on_current_quota(void *data, struct ask *a, const Tm__ReadFrame *f)
 	uint32_t different = 0;
 
 	if (f->outcome != TM__OUTCOME__DONE || f->quota == NULL) {
-		finish_following(w, USERDB_KNOWN);
+		finish_following(w, w->verdict);
 		return;
 	}
 	const struct quota own = quota_of_row(f->quota->own);
@@ -125,13 +132,12 @@ static void on_current_quota(void *data, struct ask *a, const Tm__ReadFrame *f)
 	member_send_op(a, on_quota_set, w);
 }
 
-static void compare_quota(struct following *w, const struct quota *entry)
+static void compare_quota(struct following *w)
 {
-	w->quota = *entry;
 	for (int i = 0; i < QUOTA_RESOURCES; i++)
-		w->specified |= entry->limit[i] != QUOTA_PRESET ? 1u << i : 0;
+		w->specified |= w->quota.limit[i] != QUOTA_PRESET ? 1u << i : 0;
 	if ((w->copied | w->specified) == 0) {
-		finish_following(w, USERDB_KNOWN);
+		finish_following(w, w->verdict);
 		return;
 	}
 	struct ask *a = ask_new(front_loop(w->front));
@@ -141,9 +147,100 @@ static void compare_quota(struct following *w, const struct quota *entry)
 	ask_send_read(a, on_current_quota, w);
 }
 
-/* ---- the entry ---- */
+/* ---- the groups ---- */
+
+/* Returns the normal form for g_free(), or NULL if the name is invalid. */
+static char *normal_name(const char *name)
+{
+	struct buf normal = { 0 };
+	bool is_valid = account_name_normalise(span_str(name), &normal) == OK;
+	char *text = is_valid ? g_strndup(normal.at, normal.bytes) : NULL;
+
+	buf_free(&normal);
+	return text;
+}
+
+/* An entry can also match by an alias. Its groups then belong to another account. */
+static bool is_own_entry(const struct following *w, const struct users_answer *entry)
+{
+	g_autofree char *name = normal_name(entry->account);
+
+	return name != NULL && account_name_same(name, w->name);
+}
+
+/* Returns the valid names in their normal form, sorted and each once, for g_strfreev(). */
+static char **normal_groups(const struct following *w, const struct users_answer *entry)
+{
+	size_t total =
+		is_own_entry(w, entry) ? g_strv_length((char **)(uintptr_t)entry->groups) : 0;
+	char **groups = g_new0(char *, total + 1);
+	size_t count = 0;
+
+	for (size_t i = 0; i < total; i++) {
+		char *group = normal_name(entry->groups[i]);
+
+		if (group != NULL && !g_strv_contains((const char *const *)groups, group))
+			groups[count++] = group;
+		else
+			g_free(group);
+	}
+	names_sort(groups, count);
+	if (count > ACCOUNT_GROUPS_MAX && !entry->is_cached)
+		log_warn("ignoring some groups from the userdb, because there are too many",
+			 LOG_STR("account", w->name), LOG_I64("groups", (int64_t)count));
+	while (count > ACCOUNT_GROUPS_MAX)
+		g_free(g_steal_pointer(&groups[--count]));
+	return groups;
+}
+
+static void on_groups_set(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct following *w = data;
+
+	(void)a;
+	if (r->outcome == TM__OUTCOME__DONE) {
+		log_info("groups changed to those in the userdb", LOG_STR("account", w->name));
+		w->verdict = USERDB_CHANGED;
+	} else {
+		log_warn("cannot apply the groups from the userdb", LOG_STR("account", w->name),
+			 LOG_STR("why", r->text));
+	}
+	compare_quota(w);
+}
+
+static void send_groups(struct following *w, char *const *groups)
+{
+	struct ask *a = ask_new(front_loop(w->front));
+	Tm__Op *op = ask_op(a, w->key, TM__OP__WHAT_CHANGE_ACCOUNT);
+	Tm__ChangeAccount *change = op->change_account;
+
+	op->account_id = w->id.v;
+	change->set_groups = true;
+	change->groups = arena_alloc(ask_arena(a), ACCOUNT_GROUPS_MAX * sizeof(*groups));
+	for (; *groups != NULL; groups++)
+		change->groups[change->n_groups++] = arena_strdup(ask_arena(a), span_str(*groups));
+	ask_send_op(a, on_groups_set, w);
+}
 
 static void look_up_entry(struct following *w);
+
+/* A cached entry only prompts a new lookup, because another node may have applied a newer one. */
+static void compare_groups(struct following *w, const struct users_answer *entry)
+{
+	g_auto(GStrv) groups = entry->groups == NULL ? NULL : normal_groups(w, entry);
+
+	if (groups == NULL || (entry->is_cached && w->skips_cache) ||
+	    g_strv_equal((const char *const *)groups, (const char *const *)w->groups)) {
+		compare_quota(w);
+	} else if (entry->is_cached) {
+		w->skips_cache = true;
+		look_up_entry(w);
+	} else {
+		send_groups(w, groups);
+	}
+}
+
+/* ---- the entry ---- */
 
 static void on_entry(void *data, const struct users_answer *a)
 {
@@ -157,7 +254,8 @@ static void on_entry(void *data, const struct users_answer *a)
 		w->is_respelled = true;
 		look_up_entry(w);
 	} else if (a->said == USERS_YES) {
-		compare_quota(w, &a->quota);
+		w->quota = a->quota;
+		compare_groups(w, a);
 	} else {
 		finish_following(w, a->said == USERS_NO ? USERDB_REMOVED : USERDB_UNAVAILABLE);
 	}
@@ -175,7 +273,8 @@ static void look_up_entry(struct following *w)
 {
 	const struct users_question q = { .about = USERS_NAME,
 					  .account = w->name,
-					  .wants_quota = true };
+					  .wants_quota = true,
+					  .skips_cache = w->skips_cache };
 	const struct users_asker asker = {
 		.loop = front_loop(w->front), .done = on_entry, .gone = on_loop_ended, .data = w
 	};
@@ -192,6 +291,7 @@ void userdb_follow(struct front *f, const struct userdb_account *account,
 				 .requester = *requester,
 				 .key = g_strdup(account->key),
 				 .name = g_strdup(account->name),
+				 .groups = names_copy(account->groups, account->group_count),
 				 .id = account->id,
 				 .copied = account->userdb_limits,
 				 .verdict = USERDB_KNOWN };

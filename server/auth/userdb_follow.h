@@ -1,5 +1,6 @@
 /* userdb_follow.h: implements users.follow-userdb. Before a login or a delivery, it checks that
- * Dovecot's userdb still knows the account, and copies the quota from there.
+ * the userdb, which is an LDAP directory or Dovecot's, still knows the account, and copies the
+ * quota and the groups from there.
  *
  * The account's row records which limits were copied. Such a limit returns to the default when the
  * userdb no longer specifies it, while a limit that an administrator has set stays.
@@ -12,7 +13,7 @@
 
 enum userdb_verdict {
 	USERDB_KNOWN,
-	USERDB_QUOTA_CHANGED, /* known; an earlier check for room is out of date */
+	USERDB_CHANGED, /* known; the row and the quota that were read earlier are out of date */
 	USERDB_REMOVED,
 	USERDB_UNAVAILABLE,
 };
@@ -22,6 +23,8 @@ struct userdb_account {
 	const char *name; /* under which the userdb knows it */
 	account_id id;
 	uint32_t userdb_limits; /* as in its row */
+	char *const *groups;    /* likewise */
+	size_t group_count;
 };
 
 struct userdb_requester {

@@ -137,6 +137,14 @@ struct config {
 		uint64_t timeout_ms, fresh_ms, down_ms;
 	} users;
 
+	struct { /* server/users/ldap_options.h */
+		struct config_strings servers;
+		bool starttls;
+		const char *ca, *bind_dn, *password_file;
+		const char *base, *filter, *name_attribute, *quota_attribute;
+		const char *group_base, *group_filter;
+	} ldap;
+
 	struct { /* access tokens; NULL: it is not looked at */
 		const char *url, *ca, *client, *secret_file, *keys, *keys_url;
 		const char *issuer, *audience, *scope, *claim;

@@ -145,6 +145,32 @@ static void check_console(struct config_reader *r)
 			  "other machines, or set proxy.ingress");
 }
 
+static void check_ldap(struct config_reader *r)
+{
+	const struct config *c = r->c;
+	const char *safe = "^(ldaps:.*|ldap://(127\\.0\\.0\\.1|\\[::1\\]|localhost)([:/].*)?)$";
+	bool is_exposed = false;
+
+	if (c->ldap.servers.count == 0)
+		return;
+	if (c->ldap.base == NULL)
+		tell_pair(r, "ldap.servers", "ldap.servers", "requires ldap.base");
+	if ((c->ldap.bind_dn == NULL) != (c->ldap.password_file == NULL))
+		tell_pair(r, "ldap.bind-dn", "ldap.password-file",
+			  "must be set together with ldap.password-file");
+	for (size_t i = 0; !c->ldap.starttls && i < c->ldap.servers.count; i++)
+		is_exposed |= !g_regex_match_simple(safe, c->ldap.servers.at[i], 0, 0);
+	if (is_exposed)
+		tell_pair(r, "ldap.starttls", "ldap.servers",
+			  "can be false only for servers on this machine, because passwords could "
+			  "be read in transit");
+	if (c->ldap.quota_attribute != NULL && !c->users.follow_userdb)
+		tell_pair(r, "ldap.quota-attribute", "ldap.servers",
+			  "requires users.follow-userdb");
+	if (c->ldap.group_filter != NULL && !c->users.follow_userdb)
+		tell_pair(r, "ldap.group-filter", "ldap.servers", "requires users.follow-userdb");
+}
+
 void config_check_together(struct config_reader *r)
 {
 	const struct config *c = r->c;
@@ -163,11 +189,14 @@ void config_check_together(struct config_reader *r)
 		tell_pair(
 			r, "managesieve.listen", "sieve.enabled",
 			"requires sieve.enabled: true, so that uploaded scripts can be validated");
+	check_ldap(r);
 	if (c->users.create && c->users.dovecot == NULL && c->users.http == NULL &&
-	    c->oauth.url == NULL && c->oauth.keys == NULL && c->oauth.keys_url == NULL)
+	    c->ldap.servers.count == 0 && c->oauth.url == NULL && c->oauth.keys == NULL &&
+	    c->oauth.keys_url == NULL)
 		tell_pair(r, "users.create-accounts", "users.dovecot-socket",
 			  "requires an external source of users: set users.dovecot-socket, "
-			  "users.url, oauth.keys, oauth.keys-url or oauth.introspection-url");
+			  "users.url, ldap.servers, oauth.keys, oauth.keys-url or "
+			  "oauth.introspection-url");
 	if (c->auth.failure_delay_ms > c->auth.failure_delay_max_ms)
 		tell_pair(r, "auth.failure-delay", "auth.failure-delay-max",
 			  "must not be greater than auth.failure-delay-max");

@@ -5,13 +5,12 @@
 #include <assert.h>
 
 /* In the order of the example. */
-static const struct option_table *const tables[] = { &node_options_table,
-						     &services_options_table,
-						     &accounts_options_table,
-						     &storage_options_table,
-						     &access_options_table,
-						     &cluster_options_table,
-						     NULL };
+static const struct option_table *const tables[] = {
+	&node_options_table,     &services_options_table,
+	&accounts_options_table, &storage_options_table,
+	&access_options_table,   &ldap_options_table,
+	&cluster_options_table,  NULL
+};
 
 size_t option_count(void)
 {

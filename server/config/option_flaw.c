@@ -80,13 +80,13 @@ const char *option_field_flaw(struct span text)
 	return NULL;
 }
 
-const char *option_relay_flaw(struct span text)
+/* Checks SCHEME://HOST:PORT, in which the port is optional. Returns `wrong` for another scheme. */
+static const char *server_url_flaw(struct span text, const char *scheme, const char *wrong)
 {
-	static const char smtp[] = "smtp://";
-	size_t n = sizeof(smtp) - 1;
+	size_t n = strlen(scheme);
 
-	if (text.bytes <= n || !span_is(span_of(text.at, n), smtp))
-		return "is not the URL of an SMTP server";
+	if (text.bytes <= n || !span_is(span_of(text.at, n), scheme))
+		return wrong;
 	struct span host = span_of(text.at + n, text.bytes - n);
 	const char *colon = memrchr(host.at, ':', host.bytes);
 	if (colon != NULL && memchr(colon, ']', (size_t)(host.at + host.bytes - colon)) == NULL) {
@@ -96,6 +96,21 @@ const char *option_relay_flaw(struct span text)
 		host.bytes = (size_t)(colon - host.at);
 	}
 	return resolve_flaw(host);
+}
+
+const char *option_relay_flaw(struct span text)
+{
+	return server_url_flaw(text, "smtp://", "is not the URL of an SMTP server");
+}
+
+const char *option_ldap_flaw(struct span text)
+{
+	bool is_ldaps = text.bytes > 4 && text.at[4] == 's';
+
+	if (text.bytes > 0 && text.at[text.bytes - 1] == '/')
+		text.bytes--;
+	return server_url_flaw(text, is_ldaps ? "ldaps://" : "ldap://",
+			       "is not the URL of an LDAP server");
 }
 
 /* The beginning of URLs: nothing but a host. */

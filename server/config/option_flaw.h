@@ -13,6 +13,7 @@ const char *option_contact_flaw(struct span text);
 const char *option_delimiter_flaw(struct span text);
 const char *option_field_flaw(struct span text);
 const char *option_folder_flaw(struct span text);
+const char *option_ldap_flaw(struct span text);
 const char *option_path_flaw(struct span text);
 const char *option_percent_flaw(struct span text);
 const char *option_port_flaw(struct span text);

@@ -19,6 +19,7 @@ extern const struct option_table services_options_table;
 extern const struct option_table accounts_options_table;
 extern const struct option_table storage_options_table;
 extern const struct option_table access_options_table;
+extern const struct option_table ldap_options_table;
 extern const struct option_table cluster_options_table;
 
 #endif

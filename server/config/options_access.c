@@ -140,14 +140,15 @@ static const struct option rows[] = {
 		 "self-signed. Defaults to the system's CA certificates." },
 	{ "users.create-accounts", OPTION_BOOL, AT(users.create), .preset = "false",
 	  .doc = "Automatically create accounts that only an external authentication server knows: "
-		 "at their first login or, if users.dovecot-userdb-socket is set, at their first "
-		 "delivery." },
+		 "at their first login or, if ldap.servers or users.dovecot-userdb-socket is set, "
+		 "at their first delivery." },
 	{ "users.follow-userdb", OPTION_BOOL, AT(users.follow_userdb), .preset = "false",
 	  .reloadable = true,
-	  .doc = "With users.dovecot-userdb-socket: look up each account that has no password in "
-		 "Tidemark when it logs in or receives mail. The account gets the quota that the "
-		 "userdb specifies. If the userdb no longer knows the account, its mail and logins "
-		 "are refused. Newly generated configurations enable this option." },
+	  .doc = "With ldap.servers or users.dovecot-userdb-socket: look up each account that has "
+		 "no password in Tidemark when it logs in or receives mail. The account gets the "
+		 "quota that its entry specifies, and its groups in LDAP. If it no longer has an "
+		 "entry, its mail and logins are refused. Newly generated configurations enable "
+		 "this option." },
 	{ "users.timeout", OPTION_DURATION, AT(users.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
 	  .doc = "Timeout for requests to external authentication servers, including OAuth "

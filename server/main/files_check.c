@@ -2,6 +2,7 @@
 
 #include "server/main/encryption.h"
 #include "server/main/installation.h"
+#include "server/main/server_users.h"
 #include "server/net/tls.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
@@ -132,6 +133,18 @@ static void check_users(struct check *k, const struct config *c)
 		tell_file(k, "oauth.keys", config_where(c, "oauth.keys"), &why, &none);
 }
 
+static void check_ldap_files(struct check *k, const struct config *c)
+{
+	const struct ldap_options o = server_ldap_options(c);
+	struct buf why = { 0 }, none = { 0 };
+
+	if (o.server_count == 0)
+		return;
+	check_authorities(k, c, "ldap.ca", o.ca, true);
+	(void)users_check_ldap(&o, &why);
+	tell_file(k, "ldap", config_where(c, "ldap.servers"), &why, &none);
+}
+
 /* They are compiled by a worker of our own. */
 static void check_scripts(struct check *k, const struct config *c)
 {
@@ -177,6 +190,7 @@ int files_check(const struct config *c, const char *name, struct buf *errors, st
 	check_clients(&k, c);
 	check_data(&k, c);
 	check_users(&k, c);
+	check_ldap_files(&k, c);
 	check_there(&k, c, "admin.token-file", c->admin_token_file, true);
 	check_there(&k, c, "rspamd.password-file", c->rspamd.password_file, true);
 	check_authorities(&k, c, "push.ca", c->push.ca, true);

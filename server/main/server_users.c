@@ -1,10 +1,30 @@
 /* server_users.c: the other servers that know accounts, as the configuration names them. */
+#include "server/main/server_users.h"
+
 #include "server/main/server_private.h"
 #include "server/users/users.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 
 enum { KEYS_AGAIN_MILLISECONDS = 60000 };
+
+struct ldap_options server_ldap_options(const struct config *c)
+{
+	return (struct ldap_options){
+		.servers = c->ldap.servers.at,
+		.server_count = c->ldap.servers.count,
+		.starttls = c->ldap.starttls,
+		.ca = c->ldap.ca,
+		.bind_dn = c->ldap.bind_dn,
+		.password_file = c->ldap.password_file,
+		.base = c->ldap.base,
+		.filter = c->ldap.filter,
+		.name_attribute = c->ldap.name_attribute,
+		.quota_attribute = c->ldap.quota_attribute,
+		.group_base = c->ldap.group_base,
+		.group_filter = c->ldap.group_filter,
+	};
+}
 
 int server_open_users(struct server *s)
 {
@@ -14,6 +34,7 @@ int server_open_users(struct server *s)
 		.dovecot_find = c->users.dovecot_find,
 		.http = c->users.http,
 		.http_ca = c->users.http_ca,
+		.ldap = server_ldap_options(c),
 		.token_url = c->oauth.url,
 		.token_ca = c->oauth.ca,
 		.token_client = c->oauth.client,
@@ -33,7 +54,7 @@ int server_open_users(struct server *s)
 	struct buf why = { 0 };
 
 	if (o.dovecot == NULL && o.dovecot_find == NULL && o.http == NULL && o.token_url == NULL &&
-	    o.token_keys == NULL && o.keys_url == NULL)
+	    o.token_keys == NULL && o.keys_url == NULL && o.ldap.server_count == 0)
 		return OK;
 	int rc = users_open(&o, &s->users, &why);
 	if (rc != OK)

@@ -29,6 +29,7 @@ struct person {
 	char *account, *called;
 	bool mail_elsewhere;
 	struct quota quota;
+	char **groups;
 	struct secret secrets[SECRETS_MAX];
 	struct place places[PLACES_MAX];
 	uint64_t there_ms; /* when it was said that he exists */
@@ -50,6 +51,7 @@ static void person_free(void *data)
 
 	g_free(p->account);
 	g_free(p->called);
+	g_strfreev(p->groups);
 	g_free(p);
 }
 
@@ -174,7 +176,7 @@ enum cached login_cache_look(struct login_cache *c, const struct login *l, uint6
 		return l->secret.at != NULL && s == NULL && has_password(c, p, now_ms)
 			       ? CACHED_OTHER
 			       : CACHED_NOT;
-	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota };
+	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota, p->groups };
 	return now_ms - since < c->fresh_ms ? CACHED_FRESH : CACHED_OLD;
 }
 
@@ -229,6 +231,8 @@ void login_cache_right(struct login_cache *c, const struct login *l, const struc
 	p->called = name;
 	p->mail_elsewhere = said->mail_elsewhere;
 	p->quota = said->quota;
+	g_strfreev(p->groups);
+	p->groups = g_strdupv((char **)(uintptr_t)said->groups);
 	p->there_ms = now_ms;
 	if (l->secret.at == NULL)
 		return;

@@ -43,6 +43,7 @@ struct login_said {
 	const char *account; /* how the server calls it */
 	bool mail_elsewhere; /* users.h */
 	struct quota quota;  /* likewise */
+	char *const *groups; /* likewise */
 };
 /* *ret, of the last two; valid until the next change. */
 enum cached login_cache_look(struct login_cache *c, const struct login *l, uint64_t now_ms,

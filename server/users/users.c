@@ -18,6 +18,7 @@
 #include <string.h>
 
 enum source {
+	SOURCE_LDAP, /* before Dovecot, which grants access to the accounts that it does not know */
 	SOURCE_DOVECOT,
 	SOURCE_DOVECOT_FIND,
 	SOURCE_KEYS,
@@ -46,6 +47,7 @@ struct users {
 
 	/* The thread's. */
 	struct fair_pool *questions;
+	struct ldap_source *ldap;
 	struct dovecot_auth *dovecot, *dovecot_find;
 	struct http_source *http;
 	struct token_keys *keys;
@@ -63,6 +65,7 @@ struct users {
 static bool knows(const struct users_options *o, enum source s, enum users_about about)
 {
 	switch (s) {
+	case SOURCE_LDAP: return about != USERS_TOKEN && o->ldap.server_count > 0;
 	case SOURCE_DOVECOT: return about == USERS_PASSWORD && o->dovecot != NULL;
 	case SOURCE_DOVECOT_FIND:
 		return (about == USERS_NAME || about == USERS_ACCESS) && o->dovecot_find != NULL;
@@ -93,6 +96,7 @@ static void ask_free(struct ask *q)
 	g_free(q->address);
 	g_free(q->called);
 	g_free(q->why);
+	g_strfreev(q->groups);
 	g_free(q->early_called);
 	free(q);
 }
@@ -104,6 +108,7 @@ static void deliver(struct message *m, void *receiver)
 	(void)receiver;
 	q->answer.account = q->called == NULL ? q->account : q->called;
 	q->answer.why = q->why;
+	q->answer.groups = q->groups;
 	if (!q->told)
 		q->asker.done(q->asker.data, &q->answer);
 	ask_free(q);
@@ -167,7 +172,7 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 {
 	const struct login l = login_of(q);
 	const struct login_said right = { q->called == NULL ? q->account : q->called,
-					  q->answer.mail_elsewhere, q->answer.quota };
+					  q->answer.mail_elsewhere, q->answer.quota, q->groups };
 
 	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
 		return;
@@ -184,6 +189,8 @@ static void end_cached(struct users *u, struct ask *q, const struct login_said *
 	q->called = g_strdup(cached->account);
 	q->answer.mail_elsewhere = cached->mail_elsewhere;
 	q->answer.quota = cached->quota;
+	q->answer.is_cached = true;
+	q->groups = g_strdupv((char **)(uintptr_t)cached->groups);
 	end(u, q, USERS_YES);
 }
 
@@ -231,6 +238,7 @@ static void tell_early(struct users *u, struct ask *q, enum users_said said,
 {
 	leave_line(u, q);
 	q->early.said = said;
+	q->early.is_cached = cached != NULL;
 	q->early.mail_elsewhere = cached != NULL && cached->mail_elsewhere;
 	q->early.quota = cached == NULL ? quota_all(QUOTA_PRESET) : cached->quota;
 	q->early_called = cached == NULL ? NULL : g_strdup(cached->account);
@@ -271,6 +279,7 @@ static void start(struct users *u, struct ask *q, enum source s)
 	char *name;
 
 	switch (s) {
+	case SOURCE_LDAP: ldap_source_start(u->ldap, q); return;
 	case SOURCE_DOVECOT: dovecot_auth_start(u->dovecot, q); return;
 	case SOURCE_DOVECOT_FIND: dovecot_auth_start(u->dovecot_find, q); return;
 	case SOURCE_HTTP: http_source_start(u->http, q); return;
@@ -334,7 +343,7 @@ static void begin(struct message *m, void *receiver)
 	struct users *u = receiver;
 	struct login_said cached;
 
-	if (look(u, q, &cached) == CACHED_FRESH) {
+	if (!q->skips_cache && look(u, q, &cached) == CACHED_FRESH) {
 		end_cached(u, q, &cached);
 		return;
 	}
@@ -381,6 +390,8 @@ static void rest(struct users *u)
 
 static void give_up(struct users *u)
 {
+	if (u->ldap != NULL)
+		ldap_source_stop(u->ldap);
 	if (u->dovecot != NULL)
 		dovecot_auth_stop(u->dovecot);
 	if (u->dovecot_find != NULL)
@@ -397,6 +408,8 @@ static void *run(void *data)
 	while (!atomic_load(&u->closing) || atomic_load(&u->asked) > 0) {
 		inbox_deliver(&u->new);
 		look_at_http(u);
+		if (u->ldap != NULL)
+			ldap_source_run(u->ldap);
 		if (u->dovecot != NULL)
 			dovecot_auth_run(u->dovecot);
 		if (u->dovecot_find != NULL)
@@ -422,6 +435,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->asker = *a;
 	q->about = question->about;
 	q->wants_quota = question->wants_quota;
+	q->skips_cache = question->skips_cache;
 	q->secured = question->secured;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);
@@ -459,6 +473,7 @@ static void count_answers(struct users *u, struct metrics *m)
 
 static void free_all(struct users *u)
 {
+	ldap_source_free(&u->ldap);
 	dovecot_auth_free(&u->dovecot);
 	dovecot_auth_free(&u->dovecot_find);
 	http_source_free(&u->http);
@@ -512,6 +527,8 @@ int users_open(const struct users_options *o, struct users **ret, struct buf *wh
 	int rc = load_secret(u, why);
 	if (rc == OK && o->token_keys != NULL)
 		rc = token_keys_load(o->token_keys, &u->keys, why);
+	if (rc == OK && o->ldap.server_count > 0)
+		rc = ldap_source_open(u, &u->new, &u->options, &u->ldap, why);
 	if (rc == OK)
 		rc = thread_start(&u->thread, run, u);
 	if (rc < 0) {

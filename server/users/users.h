@@ -1,7 +1,7 @@
 /* users.h: accounts that another server knows: it says who exists and whether a password is right.
  *
- * In the flow: server/auth, server/lmtp -> [users] -> a Dovecot, an HTTP service, an OAuth service
- * -> back to the loop that asked.
+ * In the flow: server/auth, server/lmtp -> [users] -> an LDAP directory, a Dovecot, an HTTP
+ * service, an OAuth service -> back to the loop that asked.
  *
  * One thread asks them all, many questions at a time, and remembers what was right (login_cache.h).
  * A question goes from source to source until one says yes. What is remembered counts longer while
@@ -9,6 +9,7 @@
 #ifndef SERVER_USERS_USERS_H
 #define SERVER_USERS_USERS_H
 
+#include "server/users/ldap_options.h"
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
 #include "storage/base/fair.h"
@@ -27,6 +28,7 @@ struct users_options {
 	const char *dovecot_find; /* another: who exists */
 	const char *http;         /* URL: passwords */
 	const char *http_ca;      /* PEM; NULL: the system's */
+	struct ldap_options ldap;
 
 	const char *token_url; /* introspection; or */
 	const char *token_ca;
@@ -72,6 +74,8 @@ struct users_answer {
 	bool guessed;        /* UNAVAILABLE, and lately another password was right */
 	struct quota quota;  /* with YES, if it was requested; as from userdb_quota_parse() */
 	struct token_grant grant; /* with YES for a token */
+	char *const *groups; /* with the quota; ends with NULL; NULL: the server assigns none */
+	bool is_cached;      /* with YES; a late answer from the cache has no groups */
 };
 
 struct users_question {
@@ -81,16 +85,19 @@ struct users_question {
 	const char *service; /* a constant: "imap", "pop3", "sieve"; NULL for a name */
 	const char *address; /* of the client */
 	bool wants_quota;    /* only with USERS_NAME */
+	bool skips_cache;    /* the cache applies only if the server does not answer */
 	int64_t secured;     /* as in AccountRow; a change voids the cached passwords */
 
 	struct fair_key login; /* whose share it uses; {0}: the room reserved for deliveries */
 };
 
 /* On 0 *ret owns it: users_close(), when no loop runs any more and before they are destroyed.
- * ERR_BAD_INPUT: `why` says what is wrong with a file. Thread: main, as of the next two. */
+ * ERR_BAD_INPUT: `why` says what is wrong with a file. Thread: main, as of the next three. */
 int users_open(const struct users_options *o, struct users **ret, struct buf *why);
 /* Are there keys for tokens in this file? As users_open() answers. */
 int users_check_keys(const char *file, struct buf *why);
+/* Checks the filters and the password file, with the same results. */
+int users_check_ldap(const struct ldap_options *o, struct buf *why);
 /* The server ends: whoever waits, or asks from now on, hears that nobody answers. Accepts NULL. */
 void users_stop(struct users *u);
 /* Accepts NULL, leaves NULL. */

@@ -16,7 +16,7 @@ struct ask {
 	struct ask *next;    /* while it waits for keys */
 	struct users_asker asker;
 	enum users_about about;
-	bool wants_quota;
+	bool wants_quota, skips_cache;
 	int64_t secured;
 	char *account, *address;
 	const char *service;
@@ -35,6 +35,7 @@ struct ask {
 
 	struct users_answer answer; /* its strings: */
 	char *called, *why;         /* g_free(); NULL: as `account`; nothing was said */
+	char **groups;              /* g_strfreev() */
 
 	/* Who asks is told before the end. */
 	GList in_line; /* of users.c; data == NULL: not there */
@@ -72,6 +73,21 @@ void dovecot_auth_start(struct dovecot_auth *d, struct ask *q);
 bool dovecot_auth_waits(const struct dovecot_auth *d, struct curl_waitfd *ret);
 /* Read, write, and give up what was not answered in time. */
 void dovecot_auth_run(struct dovecot_auth *d);
+
+/* ---- ldap_source.c: the servers of an LDAP directory ---- */
+
+struct ldap_source;
+
+/* Returns as users_open() does. Workers send their results to `inbox`. Thread: main. */
+int ldap_source_open(struct users *u, struct inbox *inbox, const struct users_options *o,
+		     struct ldap_source **ret, struct buf *why);
+/* Requires that all questions have ended. Accepts NULL, leaves NULL. Thread: main. */
+void ldap_source_free(struct ldap_source **s);
+/* Makes the workers give up their questions, which return through the inbox. */
+void ldap_source_stop(struct ldap_source *s);
+void ldap_source_start(struct ldap_source *s, struct ask *q);
+/* Interrupts the workers that have passed their deadlines. */
+void ldap_source_run(struct ldap_source *s);
 
 /* ---- http_source.c: services that are asked by HTTP ---- */
 

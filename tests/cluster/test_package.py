@@ -89,7 +89,8 @@ class Installed(Site):
 @pytest.mark.ci
 def test_two_commands_make_a_mail_server(make_site, package):
     site = make_site(1)
-    assert "librocksdb" in site.sh(1, "dpkg-deb -f '%s' Depends" % package)
+    depends = site.sh(1, "dpkg-deb -f '%s' Depends" % package)
+    assert "librocksdb" in depends and "libldap" in depends
     assert "tidemark node init" in site.install(1, package)
     assert "inactive" in site.sh(1, "systemctl start tidemarkd; systemctl is-active tidemarkd",
                                  fails=True)  # without a configuration

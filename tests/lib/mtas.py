@@ -27,19 +27,21 @@ from tidemark import programs
 UID = 64123
 STRANGER, USER = "127.0.0.2", "127.0.0.3"  # Only 127.0.0.1 may relay without a password.
 UNPACK = """[ -n "$(apt_candidate "$1")" ] || apt_get update >&2 || exit
-for name in $(apt-get -s install --no-install-recommends "$1" |
-        awk '/^Inst lib/ { print $2 }') "$1"; do unpack_package "$name" "$2" >&2; done"""
+for name in $(apt-get -s install --no-install-recommends "$1" "${@:3}" |
+        awk '/^Inst (lib|python3-|samba-)/ { print $2 }') "${@:3}" "$1"; do
+    unpack_package "$name" "$2" >&2
+done"""
 ISOLATE = 'for f in "$0"/system/*; do mount --bind "$f" "/etc/${f##*/}" || exit; done; exec "$@"'
 
 
-def unpacked(package):
-    """Returns the folder with the package and with the libraries that this machine lacks."""
+def unpacked(package, *others):
+    """Returns one folder with the packages and with the libraries that this machine lacks."""
     folder = os.path.join(ROOT, "build", package)
     os.makedirs(folder, exist_ok=True)
     with open(os.path.join(folder, "lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(os.path.join(folder, package + ".version")):
-            programs.shell(UNPACK, package, folder)
+            programs.shell(UNPACK, package, folder, *others)
     return folder
 
 

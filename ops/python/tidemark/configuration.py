@@ -32,7 +32,7 @@ sieve: {enabled: true}
 sending: {relay: "smtp://127.0.0.1:25", limit-smtp: true, check-from: true, enforce-dmarc: true,
           domain-mails-per-hour: 2000, domain-mails-per-day: 12000}
 quota-warnings: {percent: [80, 95]}
-users: {follow-userdb: true} # applies only with dovecot-userdb-socket
+users: {follow-userdb: true} # applies only with ldap or dovecot-userdb-socket
 """
 DATA = re.compile(r"^data: *[\"']?(/[^\"'#\n]*[^\"'#\s])", re.M)
 ETCD = re.compile(r"^  etcd: .*", re.M)

@@ -1,0 +1,16 @@
+/* ldap_filter.h: fills in the placeholders of search filters (RFC 4515). Every value is escaped, so
+ * it cannot change the filter's structure. Pure; any thread. */
+#ifndef SERVER_USERS_LDAP_FILTER_H
+#define SERVER_USERS_LDAP_FILTER_H
+
+/* Replaces %u with the name, and %n and %d with its parts before and after the last @. Returns the
+ * filter for g_free(), or NULL if the pattern has another placeholder, or neither %u nor %n. */
+char *ldap_filter_for_user(const char *pattern, const char *name);
+/* Does the same for %D, the user's DN, and %U, the user's uid. The pattern needs one of them. */
+char *ldap_filter_for_groups(const char *pattern, const char *dn, const char *uid);
+
+/* These return what is wrong with a pattern, or NULL. */
+const char *ldap_filter_user_flaw(const char *pattern);
+const char *ldap_filter_groups_flaw(const char *pattern);
+
+#endif

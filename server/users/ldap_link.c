@@ -1,0 +1,295 @@
+#include "server/users/ldap_link.h"
+
+#include "storage/base/limits.h"
+#include "storage/base/resolve.h"
+
+#include <assert.h>
+#include <curl/curl.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openldap.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum {
+	RESOLVE_WAIT_MILLISECONDS = 2000,
+	/* The kernel gives up on a connection attempt or on data that is unacknowledged for so long,
+	 * such as after a firewall has forgotten an idle connection. */
+	UNREACHABLE_MILLISECONDS = 4000,
+};
+
+struct ldap_link {
+	/* Fixed. */
+	const struct ldap_options *options;
+	const char *password;
+
+	/* Written under the lock, by the link's own thread. */
+	pthread_mutex_t lock;
+	int fd; /* -1: none; libldap has a duplicate, which it may close at any time */
+	uint64_t deadline_ms;
+
+	/* The link's own thread only. */
+	LDAP *handle; /* NULL: closed */
+	const char *url;
+	bool is_bound_for_search;
+	char failure[400];
+};
+
+struct ldap_link *ldap_link_new(const struct ldap_options *o, const char *password)
+{
+	struct ldap_link *l = g_new(struct ldap_link, 1);
+	int version = 0;
+
+	assert(o->bind_dn == NULL || password[0] != '\0');
+	*l = (struct ldap_link){
+		.options = o, .password = password, .fd = -1, .deadline_ms = UINT64_MAX
+	};
+	pthread_mutex_init(&l->lock, NULL);
+	/* The first call initializes libldap, which is not thread-safe. */
+	(void)ldap_get_option(NULL, LDAP_OPT_PROTOCOL_VERSION, &version);
+	return l;
+}
+
+void ldap_link_free(struct ldap_link **l)
+{
+	if (*l == NULL)
+		return;
+	ldap_link_close(*l);
+	pthread_mutex_destroy(&(*l)->lock);
+	g_clear_pointer(l, g_free);
+}
+
+LDAP *ldap_link_handle(const struct ldap_link *l)
+{
+	assert(l->handle != NULL);
+	return l->handle;
+}
+
+/* ---- failures ---- */
+
+const char *ldap_link_failure(const struct ldap_link *l)
+{
+	return l->failure;
+}
+
+static int fail_to_connect(struct ldap_link *l, const char *why)
+{
+	(void)snprintf(l->failure, sizeof(l->failure), "cannot connect: %s", why);
+	return LDAP_CONNECT_ERROR;
+}
+
+/* Returns `rc`, and records it if it is a failure. */
+static int record_result(struct ldap_link *l, const char *step, int rc)
+{
+	char *message = NULL;
+
+	if (rc == LDAP_SUCCESS)
+		return rc;
+	(void)ldap_get_option(l->handle, LDAP_OPT_DIAGNOSTIC_MESSAGE, (void *)&message);
+	(void)snprintf(l->failure, sizeof(l->failure), "%s: %s%s%s", step, ldap_err2string(rc),
+		       message == NULL ? "" : ": ", message == NULL ? "" : message);
+	ldap_memfree(message);
+	return rc;
+}
+
+/* ---- the socket and its deadline ---- */
+
+void ldap_link_set_deadline(struct ldap_link *l, uint64_t deadline_ms)
+{
+	pthread_mutex_lock(&l->lock);
+	l->deadline_ms = deadline_ms;
+	pthread_mutex_unlock(&l->lock);
+}
+
+void ldap_link_enforce(struct ldap_link *l, uint64_t now_ms)
+{
+	pthread_mutex_lock(&l->lock);
+	if (l->fd >= 0 && l->deadline_ms < now_ms)
+		(void)shutdown(l->fd, SHUT_RDWR);
+	pthread_mutex_unlock(&l->lock);
+}
+
+static void replace_socket(struct ldap_link *l, int fd)
+{
+	pthread_mutex_lock(&l->lock);
+	if (l->fd >= 0)
+		(void)close(l->fd);
+	l->fd = fd;
+	pthread_mutex_unlock(&l->lock);
+}
+
+static int connect_socket(struct ldap_link *l, const LDAPURLDesc *url)
+{
+	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+					.ai_socktype = SOCK_STREAM };
+	const int on = 1, unreachable_ms = UNREACHABLE_MILLISECONDS;
+	char address[RESOLVED_BYTES], port[16];
+	struct addrinfo *to = NULL;
+	int rc = LDAP_SUCCESS;
+
+	(void)snprintf(port, sizeof(port), "%d", url->lud_port);
+	if (!resolve_wait(url->lud_host, RESOLVE_WAIT_MILLISECONDS, address) ||
+	    getaddrinfo(address, port, &hints, &to) != 0)
+		return fail_to_connect(l, "the host name cannot be resolved");
+	replace_socket(l, socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+	if (l->fd < 0 || setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0 ||
+	    setsockopt(l->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unreachable_ms,
+		       sizeof(unreachable_ms)) < 0 ||
+	    connect(l->fd, to->ai_addr, to->ai_addrlen) < 0)
+		rc = fail_to_connect(l, g_strerror(errno));
+	freeaddrinfo(to);
+	return rc;
+}
+
+/* ---- opening and closing ---- */
+
+static bool set_number(LDAP *handle, int option, int value)
+{
+	return ldap_set_option(handle, option, &value) == LDAP_OPT_SUCCESS;
+}
+
+/* A referral would send passwords to a server that the configuration does not name. */
+static int create_handle(struct ldap_link *l, const char *url)
+{
+	ber_len_t message_max = OUTSIDE_ANSWER_MAX_BYTES;
+	Sockbuf *stream = NULL;
+	int fd = fcntl(l->fd, F_DUPFD_CLOEXEC, 0);
+
+	if (fd < 0)
+		return fail_to_connect(l, g_strerror(errno));
+	if (ldap_init_fd(fd, LDAP_PROTO_TCP, url, &l->handle) != LDAP_SUCCESS) {
+		(void)close(fd);
+		return fail_to_connect(l, "libldap cannot use the connection");
+	}
+	if (!set_number(l->handle, LDAP_OPT_PROTOCOL_VERSION, LDAP_VERSION3) ||
+	    !set_number(l->handle, LDAP_OPT_DEREF, LDAP_DEREF_NEVER) ||
+	    ldap_set_option(l->handle, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) != LDAP_OPT_SUCCESS ||
+	    ldap_get_option(l->handle, LDAP_OPT_SOCKBUF, (void *)&stream) != LDAP_OPT_SUCCESS)
+		return fail_to_connect(l, "libldap rejects an option");
+	(void)ber_sockbuf_ctrl(stream, LBER_SB_OPT_SET_MAX_INCOMING, &message_max);
+	return LDAP_SUCCESS;
+}
+
+/* With GnuTLS, libldap ignores the minimum version. */
+static bool require_tls_1_2(LDAP *handle)
+{
+	char *library = NULL;
+
+	(void)ldap_get_option(handle, LDAP_OPT_X_TLS_PACKAGE, (void *)&library);
+	bool is_gnutls = g_strcmp0(library, "GnuTLS") == 0;
+
+	ldap_memfree(library);
+	if (!is_gnutls)
+		return set_number(handle, LDAP_OPT_X_TLS_PROTOCOL_MIN,
+				  LDAP_OPT_X_TLS_PROTOCOL_TLS1_2);
+	return ldap_set_option(handle, LDAP_OPT_X_TLS_CIPHER_SUITE,
+			       "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1") == LDAP_OPT_SUCCESS;
+}
+
+/* The handle gets its own context, so neither ldap.conf nor the environment can weaken the checks.
+ * The certificate's common name applies only if it has no alternative names. */
+static bool configure_tls(LDAP *handle, const char *ca)
+{
+	static pthread_mutex_t lock =
+		PTHREAD_MUTEX_INITIALIZER; /* libldap's first use of TLS races */
+
+	pthread_mutex_lock(&lock);
+	if (ca == NULL)
+		ca = curl_version_info(CURLVERSION_NOW)->cainfo;
+	bool is_set = set_number(handle, LDAP_OPT_X_TLS_REQUIRE_CERT, LDAP_OPT_X_TLS_HARD) &&
+		      set_number(handle, LDAP_OPT_X_TLS_REQUIRE_SAN, LDAP_OPT_X_TLS_TRY) &&
+		      ldap_set_option(handle, LDAP_OPT_X_TLS_CACERTFILE, ca) == LDAP_OPT_SUCCESS &&
+		      require_tls_1_2(handle) && set_number(handle, LDAP_OPT_X_TLS_NEWCTX, 0);
+
+	pthread_mutex_unlock(&lock);
+	return is_set;
+}
+
+static int secure_link(struct ldap_link *l, bool is_implicit)
+{
+	if (!is_implicit && !l->options->starttls)
+		return LDAP_SUCCESS;
+	if (!configure_tls(l->handle, l->options->ca))
+		return fail_to_connect(l, "the CA certificates cannot be loaded");
+	int rc =
+		is_implicit ? ldap_install_tls(l->handle) : ldap_start_tls_s(l->handle, NULL, NULL);
+
+	return record_result(l, "TLS failed (check ldap.ca and the certificate's host name)", rc);
+}
+
+int ldap_link_open(struct ldap_link *l, const char *url)
+{
+	LDAPURLDesc *parts = NULL;
+
+	if (l->handle != NULL && strcmp(l->url, url) == 0)
+		return LDAP_SUCCESS;
+	ldap_link_close(l);
+	if (ldap_url_parse(url, &parts) != LDAP_URL_SUCCESS)
+		return fail_to_connect(l, "the URL is invalid");
+	int rc = connect_socket(l, parts);
+
+	if (rc == LDAP_SUCCESS)
+		rc = create_handle(l, url);
+	if (rc == LDAP_SUCCESS)
+		rc = secure_link(l, strcmp(parts->lud_scheme, "ldaps") == 0);
+	ldap_free_urldesc(parts);
+	l->url = url;
+	if (rc != LDAP_SUCCESS)
+		ldap_link_close(l);
+	return rc;
+}
+
+void ldap_link_close(struct ldap_link *l)
+{
+	if (l->handle != NULL) {
+		(void)shutdown(l->fd, SHUT_RD); /* so that nothing waits for the server */
+		(void)ldap_unbind_ext(l->handle, NULL, NULL);
+	}
+	l->handle = NULL;
+	l->is_bound_for_search = false;
+	replace_socket(l, -1);
+}
+
+/* ---- operations ---- */
+
+static int bind_simply(struct ldap_link *l, const char *step, const char *dn, struct span password)
+{
+	struct berval secret = { password.bytes, (char *)(uintptr_t)password.at };
+
+	return record_result(l, step,
+			     ldap_sasl_bind_s(ldap_link_handle(l), dn, LDAP_SASL_SIMPLE, &secret,
+					      NULL, NULL, NULL));
+}
+
+int ldap_link_bind(struct ldap_link *l, const char *dn, struct span password)
+{
+	assert(dn[0] != '\0' && password.bytes > 0); /* such a bind succeeds: RFC 4513 5.1 */
+	l->is_bound_for_search = false;
+	return bind_simply(l, "the user's bind failed", dn, password);
+}
+
+int ldap_link_search(struct ldap_link *l, const struct ldap_query *query, LDAPMessage **ret)
+{
+	const char *dn = l->options->bind_dn;
+
+	*ret = NULL;
+	if (!l->is_bound_for_search) {
+		int rc = bind_simply(l, "the bind as ldap.bind-dn failed", dn,
+				     span_str(dn == NULL ? "" : l->password));
+
+		if (rc != LDAP_SUCCESS)
+			return rc;
+		l->is_bound_for_search = true;
+	}
+	return record_result(l, "the search failed",
+			     ldap_search_ext_s(l->handle, query->base, LDAP_SCOPE_SUBTREE,
+					       query->filter, (char **)(uintptr_t)query->attributes,
+					       0, NULL, NULL, NULL, query->entries_max, ret));
+}

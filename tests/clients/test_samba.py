@@ -1,0 +1,116 @@
+"""The section `ldap`, with Samba as an Active Directory domain controller.
+
+Samba's paths are fixed, so it runs in a mount namespace with its unpacked packages over /usr. Its
+ports are fixed too, so it gets a loopback address of its own."""
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from typing import Iterator
+
+import pytest
+
+from lib.mtas import contents, unpacked
+from lib.server import certificates, issue
+from lib.slapd import BASE, LdapSite, accepts_connections
+from lib.waiting import wait_until
+
+pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only]
+PASSWORD = "Correct-Horse-7"
+ADDRESS = "127.38.%d.%d" % (os.getpid() // 250 % 250, os.getpid() % 250 + 1)
+OVERLAY = 'mount -t overlay -o "lowerdir=$0/usr:/usr" overlay /usr && exec "$@"'
+CONFIG = """[global]
+netbios name = DC
+realm = EXAMPLE.ORG
+workgroup = EXAMPLE
+server role = active directory domain controller
+server services = ldap
+interfaces = {address}/8
+bind interfaces only = yes
+tls certfile = {folder}/dc.pem
+tls keyfile = {folder}/dc.key
+tls cafile = {folder}/ca.pem
+log file = {folder}/log
+vfs objects = dfs_samba4 acl_xattr xattr_tdb
+"""
+FOLDERS = ("private dir", "lock directory", "state directory", "cache directory", "pid directory",
+           "binddns dir", "ncalrpc dir", "winbindd socket directory")
+
+
+class Samba:
+    def __init__(self, folder: str) -> None:
+        root = unpacked("samba", "samba-ad-provision", "samba-dsdb-modules", "samba-vfs-modules")
+        self.enter = ["unshare", "--mount", "sh", "-c", OVERLAY, root]
+        if subprocess.run(self.enter + ["true"], capture_output=True).returncode != 0:
+            pytest.skip("needs root, mount namespaces and overlayfs")
+        self.config = folder + "/smb.conf"
+        shutil.copytree(certificates(), folder, dirs_exist_ok=True)
+        issue(folder, "dc", "subjectAltName=IP:" + ADDRESS)
+        with open(self.config, "w") as f:
+            f.write(CONFIG.format(folder=folder, address=ADDRESS))
+            for name in FOLDERS:
+                os.mkdir("%s/%s" % (folder, name.split()[0]), 0o755)
+                f.write("%s = %s/%s\n" % (name, folder, name.split()[0]))
+            f.write("[sysvol]\npath = {0}/sysvol\n[netlogon]\npath = {0}/scripts\n".format(folder))
+        self.tool("domain", "provision", "--realm=EXAMPLE.ORG", "--domain=EXAMPLE",
+                  "--dns-backend=NONE", "--host-name=dc", "--host-ip=" + ADDRESS,
+                  "--adminpass=" + PASSWORD)
+
+    def tool(self, *arguments: str) -> None:
+        done = subprocess.run([*self.enter, "/usr/bin/samba-tool", *arguments, "-s", self.config],
+                              text=True, capture_output=True)
+        assert done.returncode == 0, done.stderr[-3000:]
+
+    def add_user(self, name: str, *options: str) -> None:
+        self.tool("user", "add", name, PASSWORD, "--mail-address=%s@example.org" % name, *options)
+
+
+@pytest.fixture
+def samba() -> Iterator[Samba]:
+    with tempfile.TemporaryDirectory(prefix="tidemark-samba-") as folder:
+        s = Samba(folder)
+        with open(folder + "/output", "w") as output:
+            process = subprocess.Popen(
+                [*s.enter, "/usr/sbin/samba", "-i", "-M", "single", "-s", s.config],
+                stdin=subprocess.PIPE, stdout=output, stderr=output)
+        try:
+            wait_until(lambda: process.poll() is not None or accepts_connections(ADDRESS, 636))
+            assert process.poll() is None, contents(folder + "/output")
+            yield s
+        finally:
+            process.send_signal(signal.SIGKILL)
+            process.communicate()
+
+
+def test_active_directory(samba: Samba) -> None:
+    samba.add_user("tidemark")
+    samba.add_user("joe")
+    samba.add_user("ann", "--must-change-at-next-login")
+    for group, member in (("Sales Team", "joe"), ("Staff", "Sales Team")):
+        samba.tool("group", "add", group)
+        samba.tool("group", "addmembers", group, member)
+    options = {"bind_dn": "tidemark@example.org", "base": BASE,
+               "filter": "(&(objectCategory=person)(|(mail=%u)(sAMAccountName=%u)))",
+               "group-filter": "(member:1.2.840.113556.1.4.1941:=%D)"}
+    joe = "joe@example.org"
+    for scheme in ("ldap", "ldaps"):
+        with LdapSite(["%s://%s" % (scheme, ADDRESS)], {"timeout": "60s"}, PASSWORD,
+                      **options) as site:
+            assert [site.deliver(joe), site.deliver("nobody@example.org")] == [250, 550]
+            assert site.log_in("JOE", PASSWORD) == "OK", site.server.log_tail()
+            assert site.accounts()[joe]["groups"] == ["sales-team", "staff"]
+            for name, password in (("joe", ""), ("joe", "wrong"), ("ann", "wrong"),
+                                   ("j*@example.org", PASSWORD), ("nobody", PASSWORD)):
+                assert site.log_in(name, password) == "AUTHENTICATIONFAILED"
+            assert site.log_in("ann", PASSWORD) == "EXPIRED"
+            app = site.app_password(joe)
+            assert site.log_in(joe, app) == "OK"
+            if scheme == "ldap":
+                samba.tool("user", "disable", "joe")
+            else:
+                samba.tool("user", "setexpiry", "joe", "--days=0")
+            assert site.log_in(joe, PASSWORD) == site.log_in(joe, app) == "CONTACTADMIN"
+            assert site.log_in(joe, "wrong") == "AUTHENTICATIONFAILED"
+            assert site.deliver(joe) == 250
+        samba.tool("user", "enable", "joe")
