@@ -6,7 +6,7 @@
 #include <ldap.h>
 #include <string.h>
 
-struct placeholder {
+struct variable {
 	char letter; /* '\0' ends a list */
 	bool names_user;
 	struct span value;
@@ -21,13 +21,13 @@ static void append_escaped(GString *filter, struct span value)
 			g_string_append_printf(filter, "\\%02x", (unsigned char)value.at[i]);
 }
 
-static char *fill_pattern(const char *pattern, const struct placeholder *placeholders)
+static char *fill_pattern(const char *pattern, const struct variable *variables)
 {
 	GString *filter = g_string_new(NULL);
 	bool names_user = false;
 
 	for (const char *at = pattern; *at != '\0'; at++) {
-		const struct placeholder *p = placeholders;
+		const struct variable *p = variables;
 
 		if (*at != '%' || *++at == '%') {
 			g_string_append_c(filter, *at);
@@ -46,25 +46,25 @@ static char *fill_pattern(const char *pattern, const struct placeholder *placeho
 char *ldap_filter_for_user(const char *pattern, const char *name)
 {
 	const char *at = strrchr(name, '@');
-	const struct placeholder placeholders[] = {
+	const struct variable variables[] = {
 		{ 'u', true, span_str(name) },
 		{ 'n', true, at == NULL ? span_str(name) : span_of(name, (size_t)(at - name)) },
 		{ 'd', false, span_str(at == NULL ? "" : at + 1) },
 		{ 0 },
 	};
 
-	return fill_pattern(pattern, placeholders);
+	return fill_pattern(pattern, variables);
 }
 
 char *ldap_filter_for_groups(const char *pattern, const char *dn, const char *uid)
 {
-	const struct placeholder placeholders[] = {
+	const struct variable variables[] = {
 		{ 'D', true, span_str(dn) },
 		{ 'U', true, span_str(uid) },
 		{ 0 },
 	};
 
-	return fill_pattern(pattern, placeholders);
+	return fill_pattern(pattern, variables);
 }
 
 /* libldap has no public parser, but an assertion control encodes a filter without a connection. */
@@ -86,7 +86,7 @@ const char *ldap_filter_user_flaw(const char *pattern)
 {
 	g_autofree char *filter = ldap_filter_for_user(pattern, "joe@example.org");
 
-	return filter == NULL ? "must contain %u or %n, and no other placeholder except %d and %%"
+	return filter == NULL ? "must contain %u or %n, and no other variable except %d and %%"
 			      : filter_syntax_flaw(filter);
 }
 
@@ -94,6 +94,6 @@ const char *ldap_filter_groups_flaw(const char *pattern)
 {
 	g_autofree char *filter = ldap_filter_for_groups(pattern, "uid=joe", "joe");
 
-	return filter == NULL ? "must contain %D or %U, and no other placeholder except %%"
+	return filter == NULL ? "must contain %D or %U, and no other variable except %%"
 			      : filter_syntax_flaw(filter);
 }

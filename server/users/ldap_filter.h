@@ -1,10 +1,10 @@
-/* ldap_filter.h: fills in the placeholders of search filters (RFC 4515). Every value is escaped, so
+/* ldap_filter.h: fills in the variables of search filters (RFC 4515). Every value is escaped, so
  * it cannot change the filter's structure. Pure; any thread. */
 #ifndef SERVER_USERS_LDAP_FILTER_H
 #define SERVER_USERS_LDAP_FILTER_H
 
 /* Replaces %u with the name, and %n and %d with its parts before and after the last @. Returns the
- * filter for g_free(), or NULL if the pattern has another placeholder, or neither %u nor %n. */
+ * filter for g_free(), or NULL if the pattern has another variable, or neither %u nor %n. */
 char *ldap_filter_for_user(const char *pattern, const char *name);
 /* Does the same for %D, the user's DN, and %U, the user's uid. The pattern needs one of them. */
 char *ldap_filter_for_groups(const char *pattern, const char *dn, const char *uid);

@@ -20,7 +20,7 @@
 
 enum {
 	RESOLVE_WAIT_MILLISECONDS = 2000,
-	/* The kernel gives up on a connection attempt or on data that is unacknowledged for so long,
+	/* The kernel gives up on a connection attempt or on unacknowledged data after this time,
 	 * such as after a firewall has forgotten an idle connection. */
 	UNREACHABLE_MILLISECONDS = 4000,
 };
@@ -177,28 +177,25 @@ static int create_handle(struct ldap_link *l, const char *url)
 	return LDAP_SUCCESS;
 }
 
-/* With GnuTLS, libldap ignores the minimum version. */
-static bool require_tls_1_2(LDAP *handle)
+/* With GnuTLS, libldap ignores a minimum version, and leaks memory for a list of priorities. */
+static bool has_current_tls(LDAP *handle)
 {
-	char *library = NULL;
+	char *version = NULL;
 
-	(void)ldap_get_option(handle, LDAP_OPT_X_TLS_PACKAGE, (void *)&library);
-	bool is_gnutls = g_strcmp0(library, "GnuTLS") == 0;
+	(void)ldap_get_option(handle, LDAP_OPT_X_TLS_VERSION, (void *)&version);
+	bool is_current =
+		version != NULL && g_regex_match_simple("^TLSv?1\\.[2-9]$", version, 0, 0);
 
-	ldap_memfree(library);
-	if (!is_gnutls)
-		return set_number(handle, LDAP_OPT_X_TLS_PROTOCOL_MIN,
-				  LDAP_OPT_X_TLS_PROTOCOL_TLS1_2);
-	return ldap_set_option(handle, LDAP_OPT_X_TLS_CIPHER_SUITE,
-			       "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1") == LDAP_OPT_SUCCESS;
+	ldap_memfree(version);
+	return is_current;
 }
 
 /* The handle gets its own context, so neither ldap.conf nor the environment can weaken the checks.
  * The certificate's common name applies only if it has no alternative names. */
 static bool configure_tls(LDAP *handle, const char *ca)
 {
-	static pthread_mutex_t lock =
-		PTHREAD_MUTEX_INITIALIZER; /* libldap's first use of TLS races */
+	/* libldap initializes TLS at its first use, without a lock. */
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 	pthread_mutex_lock(&lock);
 	if (ca == NULL)
@@ -206,7 +203,7 @@ static bool configure_tls(LDAP *handle, const char *ca)
 	bool is_set = set_number(handle, LDAP_OPT_X_TLS_REQUIRE_CERT, LDAP_OPT_X_TLS_HARD) &&
 		      set_number(handle, LDAP_OPT_X_TLS_REQUIRE_SAN, LDAP_OPT_X_TLS_TRY) &&
 		      ldap_set_option(handle, LDAP_OPT_X_TLS_CACERTFILE, ca) == LDAP_OPT_SUCCESS &&
-		      require_tls_1_2(handle) && set_number(handle, LDAP_OPT_X_TLS_NEWCTX, 0);
+		      set_number(handle, LDAP_OPT_X_TLS_NEWCTX, 0);
 
 	pthread_mutex_unlock(&lock);
 	return is_set;
@@ -221,6 +218,8 @@ static int secure_link(struct ldap_link *l, bool is_implicit)
 	int rc =
 		is_implicit ? ldap_install_tls(l->handle) : ldap_start_tls_s(l->handle, NULL, NULL);
 
+	if (rc == LDAP_SUCCESS && !has_current_tls(l->handle))
+		return fail_to_connect(l, "the server does not support TLS 1.2 or later");
 	return record_result(l, "TLS failed (check ldap.ca and the certificate's host name)", rc);
 }
 

@@ -1,4 +1,4 @@
-/* ldap_options.h: the settings of an LDAP directory. server/config/options_ldap.c describes each. */
+/* ldap_options.h: the settings of an LDAP directory. See server/config/options_ldap.c. */
 #ifndef SERVER_USERS_LDAP_OPTIONS_H
 #define SERVER_USERS_LDAP_OPTIONS_H
 

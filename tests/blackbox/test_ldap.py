@@ -205,8 +205,8 @@ def test_no_password_reaches_an_unverified_server(slapd: Slapd, new_slapd: NewSl
 @pytest.mark.parametrize("options, why", [
     ({"secret": "wrong"}, "ldap.bind-dn failed"),
     ({"base": "ou=typo," + BASE}, "No such object"),
-    pytest.param({"bind_dn": None, "password-file": None, "starttls": False}, "No such object",
-                 marks=pytest.mark.slow)])
+    pytest.param({"bind_dn": None, "password-file": None, "starttls": False},
+                 "Insufficient access", marks=pytest.mark.slow)])
 def test_a_misconfiguration_rejects_no_mail(slapd: Slapd, options: Any, why: str) -> None:
     with LdapSite([slapd.url], **options) as site:
         assert site.log_in(JOE) == UNAVAILABLE and site.deliver(JOE) == 451
@@ -268,7 +268,7 @@ def test_a_frozen_server_counts_as_down_after_30_seconds(new_slapd: NewSlapd) ->
     ("servers: https://127.0.0.1", "not the URL of an LDAP server"),
     ("bind-dn: cn=a", "together with ldap.password-file"),
     ("bind-dn: cn=a, password-file: /dev/null", "empty first line"),
-    ("filter: (uid=joe)", "must contain %u"), ("filter: (uid=%u%s)", "no other placeholder"),
+    ("filter: (uid=joe)", "must contain %u"), ("filter: (uid=%u%s)", "no other variable"),
     ("filter: (uid=%u", "not a valid LDAP filter"),
     ("group-filter: (member=%D)", "requires users.follow-userdb")])
 def test_check_refuses_unsafe_settings(tmp_path: Path, options: str, why: str) -> None:

@@ -308,7 +308,7 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "pop3, pop3s, lmtp, mta, "
 	       "sending, sieve, managesieve, jmap, push, about, rspamd, sharing, history, "
 	       "accounts, quota, quota-warnings, retained-log, erasure, scrub, cold, "
-	       "admin, console, tls, auth, users, oauth, limits, proxy, cluster, standby\n"
+	       "admin, console, tls, auth, users, oauth, limits, proxy, ldap, cluster, standby\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");
