@@ -15,7 +15,7 @@ from lib.browser import Browser
 from lib.clusters import ROOT, Account
 from lib.consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
                           open_as_operator, page_of, sign_in)
-from lib.domain_keys import certificate, selectors
+from lib.domain_keys import certificate, dkim_key, selectors
 from lib.guard_site import HAS_SIEVE, Site
 from lib.managesievec import Sieve
 from lib.waiting import wait_until
@@ -523,6 +523,9 @@ def test_a_domain_administrator_manages_keys(cluster, browser):
         browser.see(state, "v=spf1", "v=DKIM1", "v=DMARC1")
     submit(browser, "Activate " + selectors(cluster.admin(1), domain)["next"], {}, "Activate key")
     browser.see("Retired")
+    submit(browser, "Import key", {"Selector": "moved", "Private key": dkim_key()[0]}, "Import")
+    browser.see("moved._domainkey")
+    assert "The operator publishes" not in browser.text()
     body = certificate("*." + domain)
     submit(browser, "Upload certificate",
            {"Certificate and chain": body["certificate"], "Private key": body["key"]}, "Upload")
@@ -544,7 +547,7 @@ def test_the_operator_manages_a_domain(cluster, browser):
     browser.fill("Email address", "ann")
     browser.click("Add domain")
     assert secrets(browser)[0] == "ann@müller.example"
-    browser.see("müller.example", "DNS records")
+    browser.see("müller.example", "DNS records", "The operator publishes", "v=spf1 a")
     path = "/domains/xn--mller-kva.example"
     submit(browser, "Change limits", {"Maximum number of accounts": "5", "Default quota": "1g"},
            "Save")

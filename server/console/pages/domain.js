@@ -156,29 +156,40 @@ function usageTiles(domain) {
   ]);
 }
 
+function recordsTable(records) {
+  const zone = records
+    .map(({ name, type, value }) => `${name.replace(/\.?$/, '.')} IN ${type} ${value}\n`)
+    .join('');
+  return [
+    table(
+      [
+        ['Name', record => h('code', record.name)],
+        ['Type', record => record.type, 'short'],
+        ['Value', record => h('code.record', record.value)],
+        ['', record => copyButton(record.value, 'Copy value'), 'buttons'],
+      ],
+      records,
+      'There are no records.',
+    ),
+    h('div.pager', copyButton(zone, 'Copy all as a zone file')),
+  ];
+}
+
 function dnsCard(domain) {
   return card(
     'DNS records',
     { about: 'Publish these records, so that mail arrives and clients find this server.' },
     deferred(async () => {
-      const { records, warning } = await get(`${baseOf(domain)}/dns`);
-      const zone = records
-        .map(({ name, type, value }) => `${name.replace(/\.?$/, '.')} IN ${type} ${value}\n`)
-        .join('');
+      const { records, operator_records: shared, warning } = await get(`${baseOf(domain)}/dns`);
       return [
         warning &&
           h('div.inset', notice('warn', 'These records need attention', h('p', warning))),
-        table(
-          [
-            ['Name', record => h('code', record.name)],
-            ['Type', record => record.type, 'short'],
-            ['Value', record => h('code.record', record.value)],
-            ['', record => copyButton(record.value, 'Copy value'), 'buttons'],
+        recordsTable(records),
+        may('operate') &&
+          shared?.length > 0 && [
+            h('div.inset', h('p', 'The operator publishes these records once for all domains.')),
+            recordsTable(shared),
           ],
-          records,
-          'There are no records.',
-        ),
-        h('div.pager', copyButton(zone, 'Copy all as a zone file')),
       ];
     }),
   );

@@ -28,13 +28,33 @@ const activate = (base, key) =>
     'Mail is now signed with the new key.',
   );
 
+const importKey = base =>
+  changed(
+    ask('Import a DKIM key', {
+      content: [
+        h('p', 'The key signs immediately, so its DNS record must be published already.'),
+        field('selector', 'Selector', {
+          required: true,
+          hint: 'The part of the record\'s name before "._domainkey".',
+        }),
+        pemField('key', 'Private key', "OpenDKIM's SELECTOR.private"),
+      ],
+      submitLabel: 'Import',
+      submit: body => post(`${base}/import`, body),
+    }),
+    'Mail is now signed with the imported key.',
+  );
+
 function dkimCard(base) {
   const rotate = () => changed(post(`${base}/rotate`), 'Now publish the DNS record of the new key.');
   return card(
     'DKIM keys',
     {
       about: 'To replace the key, create a new one, publish its DNS record, and then activate it.',
-      buttons: may('manage') && button('New key', rotate),
+      buttons: may('manage') && [
+        button('New key', rotate),
+        button('Import key', () => importKey(base)),
+      ],
     },
     deferred(async () =>
       table(
@@ -63,15 +83,15 @@ const pemField = (name, label, file) =>
     rows: 5,
     required: true,
     spellcheck: 'false',
-    hint: `Paste the text in PEM format, such as certbot's ${file}.`,
+    hint: `Paste the text in PEM format, such as ${file}.`,
   });
 
 const upload = base =>
   changed(
     ask('Upload a certificate', {
       content: [
-        pemField('certificate', 'Certificate and chain', 'fullchain.pem'),
-        pemField('key', 'Private key', 'privkey.pem'),
+        pemField('certificate', 'Certificate and chain', "certbot's fullchain.pem"),
+        pemField('key', 'Private key', "certbot's privkey.pem"),
       ],
       submitLabel: 'Upload',
       submit: body => post(base, body),
