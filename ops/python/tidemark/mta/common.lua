@@ -25,6 +25,11 @@ local function submitter_of(task)
   return is_node and (task:get_helo() or ''):find('^author%-checked%.') and '' or nil
 end
 
+-- Returns the organizational domain of the MTA's own name (RFC 7489, section 3.2).
+local function mta_domain(task)
+  return util.get_tld(tostring(task:get_request_header('MTA-Name') or util.get_hostname())):lower()
+end
+
 -- Returns the unfolded values of all fields with a name, which is in lower case.
 local function fields_of(task, name)
   local header = tostring(task:get_raw_headers() or ''):gsub('\r?\n[ \t]', ' ')

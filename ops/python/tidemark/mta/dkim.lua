@@ -3,6 +3,7 @@
 local FROM_MAX_BYTES, ENOENT = 2000, 2
 
 local function load_key(task, domain)
+  task:cache_set('tidemark_author_checked', true)
   local file, why, errno = io.open(tidemark.keys .. '/' .. domain .. '.dkim')
   if not file then
     return errno == ENOENT or defer(task, why)

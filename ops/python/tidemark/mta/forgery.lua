@@ -1,5 +1,5 @@
 -- Refuses forged From addresses: those of users by sending.check-from, and those of other clients
--- by sending.enforce-dmarc.
+-- by sending.enforce-dmarc. No forgery gets the SPF pass of the MTA's own name.
 local AUTHORS_MAX, AUTHORS_MAX_BYTES, SIGNATURES_MAX = 10, 8000, 5
 
 local function refuse(task, why)
@@ -145,3 +145,21 @@ local function enforce_dmarc(task)
 end
 
 register('TIDEMARK_DMARC', 'postfilter', enforce_dmarc)
+
+-- Without a sender, SPF checks the MTA's name, and DMARC accepts that for the whole domain. An
+-- unproven message from that domain therefore gets a sender, to which no bounce can be delivered.
+local function replace_empty_sender(task)
+  local sender, authors = (task:get_from({ 'smtp', 'orig' }) or {})[1], {}
+  if sender and sender.addr ~= '' or task:cache_get('tidemark_author_checked') or
+      task:has_symbol('DMARC_POLICY_ALLOW') and #fields_of(task, 'from') == 1 then
+    return
+  end
+  add_addresses(authors, table.concat(fields_of(task, 'from'), ','))
+  for address in pairs(authors) do
+    if util.get_tld(address:match('[^@]*$'):lower()) == mta_domain(task) then
+      return task:set_milter_reply({ change_from = '<' .. tidemark.unproven .. '>' })
+    end
+  end
+end
+
+register('TIDEMARK_EMPTY_SENDER', 'postfilter', replace_empty_sender)

@@ -4,9 +4,8 @@ local RESULTS = 'Authentication-Results'
 
 -- The other nodes have names in the same domain. A name that is not plain may be ours in disguise.
 local function claims_our_name(task, value)
-  local ours = util.get_tld(tostring(task:get_request_header('MTA-Name') or util.get_hostname()))
   local name = value:lower():match('^%s*([%w._-]+)[%s%d]*;')
-  return not name or name:find(ours:lower(), 1, true)
+  return not name or name:find(mta_domain(task), 1, true)
 end
 
 local function replace_results(task)

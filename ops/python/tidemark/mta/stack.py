@@ -65,6 +65,7 @@ local tidemark = {
   checks_from = %(check-from)s, -- sending.check-from
   enforces_dmarc = %(enforce-dmarc)s, -- sending.enforce-dmarc
   forwarders = { %(forwarders)s }, -- sending.forwarders
+  unproven = %(unproven)s,
 }
 
 %(rules)s"""
@@ -119,6 +120,7 @@ def rspamd_rule(settings: Settings, services: Services) -> str:
         "keys": json.dumps(key_directory(settings)), "port": lookup.port,
         "host": json.dumps(host or lookup.path, ensure_ascii=False),
         "nodes": ", ".join("[%s] = true" % json.dumps(node) for node in nodes),
+        "unproven": json.dumps(UNPROVEN),
         "check-from": settings.values["sending.check-from"],
         "enforce-dmarc": settings.values["sending.enforce-dmarc"],
         "forwarders": settings.values["sending.forwarders"][1:-1],
