@@ -448,9 +448,9 @@ groups:
           summary: "An account or a domain of {{ $labels.job }} has reached a sending limit"
           condition: A sending limit held back mail in the last 15 minutes.
           description: >-
-            A stolen password may be sending spam. Run
-            `journalctl -u tidemarkd -g 'many mails|sending limit'` to find the account, and check
-            its logins with `tidemark account show`.
+            A stolen password may be sending spam. Run `tidemark status` within an hour to find the
+            account, or later `journalctl -u tidemarkd -g 'many mails|sending limit'`. Check its
+            logins with `tidemark account show`.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarksendinglimitreached
           procedure_url: file:///usr/share/doc/tidemark/docs/sending.md#sending-limits
 

@@ -75,20 +75,27 @@ bool bound_address_put(struct buf *out, const struct bound_address *b, const cha
 
 /* ---- parsing ---- */
 
+const char *bound_address_decode(const char *base64url, struct arena *a)
+{
+	struct buf text = { 0 };
+	const char *value = NULL;
+
+	if (base64url_take(span_str(base64url), &text) == OK && is_text(buf_span(&text)))
+		value = text.bytes == 0 ? "" : arena_strdup(a, buf_span(&text));
+	buf_free(&text);
+	return value;
+}
+
 static bool take_field(const char *field, struct arena *a, struct bound_address *b)
 {
 	const char **value = field[0] == 'k'   ? &b->key
 			     : field[0] == 'd' ? &b->detail
 			     : field[0] == 'o' ? &b->original
 					       : NULL;
-	struct buf text = { 0 };
-	bool is_valid = value != NULL && base64url_take(span_str(field + 1), &text) == OK &&
-			is_text(buf_span(&text));
 
-	if (is_valid)
-		*value = text.bytes == 0 ? "" : arena_strdup(a, buf_span(&text));
-	buf_free(&text);
-	return is_valid;
+	if (value != NULL)
+		*value = bound_address_decode(field + 1, a);
+	return value != NULL && *value != NULL;
 }
 
 bool bound_address_parse(struct span local, struct span domain, struct arena *a,

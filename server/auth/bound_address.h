@@ -32,6 +32,9 @@ bool bound_address_put(struct buf *out, const struct bound_address *b, const cha
 bool bound_address_parse(struct span local, struct span domain, struct arena *a,
 			 struct bound_address *ret);
 
+/* Decodes a field into the arena. Returns NULL unless it is UTF-8 without control characters. */
+const char *bound_address_decode(const char *base64url, struct arena *a);
+
 bool bound_address_has_domain(struct span domain);
 /* Returns whether an MTA might rewrite the address to a bound one, as in user%domain@localhost. */
 bool bound_address_occurs_in(const char *address);

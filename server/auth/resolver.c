@@ -7,6 +7,7 @@
 
 #include "server/auth/auth.h"
 #include "server/auth/bound_address.h"
+#include "server/auth/forward_address.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
 #include "server/auth/recipient_names.h"
@@ -59,6 +60,9 @@ static const struct refusal
 	restoring_domain = { RESOLVER_REFUSED, "450 4.2.1",
 			     "the domain is being restored, try again later",
 			     "the domain is being restored" },
+	misrouted = { RESOLVER_REFUSED, "450 4.3.5",
+		      "Postfix's transport_maps lacks Tidemark's table",
+		      "a forward was passed to LMTP; print main.cf again" },
 	rejected = { RESOLVER_REFUSED, "550 5.2.1", "the domain is suspended",
 		     "the domain is suspended" },
 	loop = { RESOLVER_REFUSED, "550 5.4.6", "alias loop", "the aliases form a loop" },
@@ -372,6 +376,13 @@ static struct hop *enqueue(struct resolver *r, const char *address, const char *
 	return &r->queue[r->queued++];
 }
 
+static const char *local_part_of_alias(struct resolver *r, const char *kind, const char *name)
+{
+	if (strcmp(kind, "catch-all") == 0)
+		return "*";
+	return copy_text(r, resolver_query_of(r->query.purpose, name).local);
+}
+
 /* Returns true if an alias with `count` targets may be expanded. Otherwise this hop has ended. An
  * alias that is met again adds nothing, so a loop ends there. */
 static bool may_expand(struct resolver *r, const char *kind, const char *name, size_t count)
@@ -390,7 +401,7 @@ static bool may_expand(struct resolver *r, const char *kind, const char *name, s
 		finish(r, &too_wide);
 	} else {
 		if (!r->hop.is_target)
-			r->result.first_alias = join(r, kind, " ", name);
+			r->result.first_alias = local_part_of_alias(r, kind, name);
 		return true;
 	}
 	return false;
@@ -455,7 +466,7 @@ static void expand_postmaster(struct resolver *r)
 	const char *target = c == NULL || c->delivery.postmaster == NULL ? "postmaster@localhost"
 									 : c->delivery.postmaster;
 
-	if (!may_expand(r, "postmaster", "", 1))
+	if (!may_expand(r, "postmaster", "postmaster", 1))
 		return;
 	(void)enqueue(r, copy_text(r, span_str(target)), NULL);
 	next_hop(r);
@@ -724,6 +735,8 @@ static void begin_bound(struct resolver *r)
 		hop->account = bound.id.v;
 		hop->detail = bound.detail;
 		next_hop(r);
+	} else if (r->query.is_queued && span_is(span_str(hop->domain), FORWARD_ADDRESS_DOMAIN)) {
+		finish(r, &misrouted);
 	} else {
 		finish(r, &unknown);
 	}

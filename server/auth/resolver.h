@@ -85,7 +85,8 @@ struct resolution {
 	const char *why;  /* likewise, with more detail for the log */
 	bool is_alias;    /* an alias, a catch-all or a domain alias was followed */
 	bool is_deferred; /* suspensions defer the mail of all targets; `why` is set */
-	/* Identifies the first alias or catch-all that was followed, however it was addressed. */
+	/* The local part of the first alias that was followed, however it was addressed; "*" for a
+	 * catch-all. */
 	const char *first_alias;
 	const struct resolved_account *accounts;
 	size_t account_count;

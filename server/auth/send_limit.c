@@ -4,6 +4,7 @@
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
 #include "server/front/account_entry.h"
+#include "server/front/limited.h"
 #include "storage/base/alias_counters.h"
 #include "storage/base/clock.h"
 #include "storage/base/entry_name.h"
@@ -12,6 +13,8 @@
 
 #include <glib.h>
 #include <inttypes.h>
+#include <string.h>
+#include <xxhash.h>
 
 /* In the arena of its ask, which it holds. */
 struct send_limit {
@@ -19,6 +22,7 @@ struct send_limit {
 	struct ask *ask;
 	struct send_request request;
 	const char *domain;    /* NULL: the account's name has none */
+	uint64_t alias;        /* the hash of its name; 0: the request is for an account */
 	enum send_scope scope; /* of the current question */
 	enum send_verdict verdict;
 	bool must_refund; /* the account, if the domain refuses */
@@ -60,9 +64,11 @@ void send_limit_register_metrics(struct metrics *m)
 		(void)verdict_metric(m, v);
 }
 
-void send_limit_count(struct metrics *m, enum send_verdict verdict)
+void send_limit_count(struct front *f, const char *name, enum send_verdict verdict)
 {
-	counter_add(verdict_metric(m, verdict), 1);
+	counter_add(verdict_metric(front_options(f)->metrics, verdict), 1);
+	if (verdict == SEND_ACCOUNT_LIMITED)
+		limited_note(front_options(f)->limited, LIMITED_ACCOUNT, name);
 }
 
 /* ---- questions ---- */
@@ -160,7 +166,7 @@ static void report_verdict(struct send_limit *l)
 	loop_timer_free(&l->deadline);
 	if (then == NULL)
 		return;
-	send_limit_count(front_options(l->front)->metrics, l->verdict);
+	send_limit_count(l->front, l->request.name, l->verdict);
 	then(l->data, l->verdict);
 }
 
@@ -199,6 +205,10 @@ static void on_refusal_written(void *data, struct ask *a, const Tm__OpResult *r)
 static void refuse_request(struct send_limit *l, bool must_record)
 {
 	l->verdict = l->scope == SEND_ACCOUNT ? SEND_ACCOUNT_LIMITED : SEND_DOMAIN_LIMITED;
+	if (l->scope == SEND_ALIASES)
+		limited_note(front_options(l->front)->limited, LIMITED_ALIAS, l->request.name);
+	else if (l->scope == SEND_DOMAIN)
+		limited_note(front_options(l->front)->limited, LIMITED_DOMAIN, l->domain);
 	if (!must_record) {
 		end_request(l);
 		return;
@@ -234,11 +244,16 @@ static void on_counter_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	struct send_limits defaults = send_limit_defaults(front_config(l->front), l->scope);
 
 	(void)a;
+	if (f->outcome != TM__OUTCOME__DONE) {
+		pass_counter(l, f->outcome);
+		return;
+	}
 	parse_counters(f, &c);
-	if (f->outcome == TM__OUTCOME__DONE &&
-	    !alias_counters_allow(&c, l->request.alias, l->request.recipients, defaults))
+	alias_counters_add(&c, l->alias, l->request.uncounted.own);
+	send_counter_add(&c.total, l->request.uncounted.others);
+	if (!alias_counters_allow(&c, l->alias, l->request.recipients, defaults))
 		refuse_request(l, send_counter_refuse(&c.total));
-	else if (f->outcome == TM__OUTCOME__DONE && l->request.action == SEND_TAKE_ALIASES)
+	else if (l->request.action == SEND_TAKE_ALIASES)
 		take_recipients(l);
 	else
 		pass_counter(l, f->outcome);
@@ -258,9 +273,11 @@ static void take_recipients(struct send_limit *l)
 	struct send_limits defaults = send_limit_defaults(front_config(l->front), l->scope);
 	Tm__CountRecipients *op = prepare_change(l);
 
-	if (l->scope == SEND_ALIASES) {
+	if (router_knows(front_router(l->front), FEATURE_ALIAS_FIELD)) {
+		op->alias = l->alias;
+	} else if (l->scope == SEND_ALIASES) {
 		char *name = g_strdup_printf("%s" ALIAS_COUNTERS_SEPARATOR "%" PRIx64, op->domain,
-					     l->request.alias);
+					     l->alias);
 
 		op->domain = arena_strdup(ask_arena(l->ask), span_str(name));
 		g_free(name);
@@ -304,8 +321,10 @@ struct send_limit *send_limit_start(struct front *f, const struct send_request *
 	l->request.name = arena_strdup(ask_arena(a), span_str(r->name));
 	l->domain = domain_of_address(ask_arena(a), r->name);
 	l->scope = r->action == SEND_TAKE_DOMAIN ? SEND_DOMAIN : SEND_ACCOUNT;
-	if (r->action == SEND_TAKE_ALIASES || r->action == SEND_CHECK_ALIASES)
+	if (r->action == SEND_TAKE_ALIASES || r->action == SEND_CHECK_ALIASES) {
 		l->scope = SEND_ALIASES;
+		l->alias = XXH64(r->name, strlen(r->name), 0);
+	}
 	l->deadline = loop_timer_new(front_loop(f), on_counter_late, l);
 	loop_timer_start(l->deadline, front_config(f)->sending.counter_timeout_ms, 0);
 	ask_for_command(a, front_command(f));

@@ -31,8 +31,12 @@ struct send_request {
 	const char *key;
 	const char *name; /* the account's current name, which determines its domain */
 	account_id id;
-	uint64_t alias; /* its hash (storage/base/alias_counters.h) */
 	uint32_t recipients;
+	/* For SEND_CHECK_ALIASES: the earlier recipients of the message, by this alias and by the
+	 * others of its domain. */
+	struct {
+		uint32_t own, others;
+	} uncounted;
 };
 
 typedef void send_limit_then(void *data, enum send_verdict verdict);
@@ -47,10 +51,10 @@ void send_limit_refund_domain(struct front *f, const char *name, uint32_t recipi
 
 struct send_limits send_limit_defaults(const struct config *c, enum send_scope scope);
 
-/* Thread: any, as for the next. */
+/* Thread: any. */
 void send_limit_register_metrics(struct metrics *m);
-/* Counts a verdict that the caller has reached itself. */
-void send_limit_count(struct metrics *m, enum send_verdict verdict);
+/* Reports a verdict that the caller has reached itself about the account with this name. */
+void send_limit_count(struct front *f, const char *name, enum send_verdict verdict);
 
 /* ---- questions that the caller then sends; `owner` is an account's key or a domain ---- */
 

@@ -38,6 +38,7 @@ struct config;
 struct domain_cache;
 struct front;
 struct front_client;
+struct limited;
 struct meters;
 struct metrics;
 struct tls;
@@ -49,6 +50,7 @@ struct front_options {
 	struct tls *tls;              /* STARTTLS; NULL: not offered */
 	struct metrics *metrics;      /* may be NULL */
 	struct activity *activity;    /* what is seen of accounts; NULL: nobody remembers */
+	struct limited *limited;      /* who has reached a sending limit; may be NULL */
 	struct meters *meters;        /* what clients do; NULL: it is not counted */
 	struct memory_budget *memory; /* NULL: clients may use any amount */
 	struct loop *const *loops;    /* all of them, by index */

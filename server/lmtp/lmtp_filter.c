@@ -14,6 +14,7 @@
 #include "server/lmtp/lmtp_filter.h"
 
 #include "server/auth/sender_rule.h"
+#include "server/front/limited.h"
 #include "server/lmtp/lmtp_claim.h"
 #include "server/lmtp/lmtp_decision.h"
 #include "server/lmtp/lmtp_forward.h"
@@ -448,6 +449,8 @@ static void on_claim(struct filter *f)
 	static const char why[] = "The script sends too many messages. Messages that it redirects "
 				  "beyond the limit stay in your INBOX.";
 
+	if (lmtp_claim_is_limited(f->claim))
+		limited_note(front_options(f->o.front)->limited, LIMITED_FORWARDS, f->o.name);
 	if (lmtp_claim_is_limited(f->claim) && has_own(f))
 		tell_owner(f, why, 1, on_told_of_limits);
 	else

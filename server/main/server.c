@@ -10,6 +10,7 @@
 #include "server/dialog/meters.h"
 #include "server/front/activity.h"
 #include "server/front/front.h"
+#include "server/front/limited.h"
 #include "server/imap/command/commands.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/jmap.h"
@@ -301,6 +302,7 @@ static int open_fronts(struct server *s)
 		.loops = s->loops,
 		.loop_count = s->loop_count,
 		.activity = s->activity,
+		.limited = s->limited,
 		.meters = s->meters,
 		.memory = s->memory,
 		.signed_out = on_signed_out,
@@ -441,6 +443,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 	s->objects = object_stores_new(s->metrics);
 	cold_setup_apply(&s->config, s->objects, false);
 	s->activity = activity_new();
+	s->limited = limited_new();
 	s->tls_hosts = tls_hosts_new();
 	s->meters = meters_new(s->metrics);
 	s->memory = memory_budget_new(s->metrics);
@@ -607,6 +610,7 @@ void server_close(struct server **ss)
 	domain_keys_free(&s->domain_keys);
 	tls_hosts_free(&s->tls_hosts);
 	activity_free(&s->activity);
+	limited_free(&s->limited);
 	meters_free(&s->meters);
 	memory_budget_free(&s->memory);
 	object_stores_free(&s->objects);

@@ -8,6 +8,7 @@
 #include "server/console/console.h"
 #include "server/console/console_routes.h"
 #include "server/front/front.h"
+#include "server/front/limited.h"
 #include "server/imap/session/session.h"
 #include "server/main/server_private.h"
 #include "server/standby/main_site.h"
@@ -148,6 +149,7 @@ static json_t *tell_summary(void *data)
 	json_t *cluster = tell_cluster(data), *summary = node_summary(s->metrics, cluster);
 
 	(void)json_object_set_new(summary, "console", console_url(front_config(s->fronts[0])));
+	(void)json_object_set_new(summary, "limited", limited_json(s->limited));
 	(void)json_object_set_new(summary, "backed_up",
 				  backup_coverage_json(s->backup_coverage,
 						       clock_real_seconds() - BACKUP_LATE_SECONDS));

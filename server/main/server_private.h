@@ -37,6 +37,7 @@ struct server {
 	struct account_metrics *account_metrics;
 	struct reach *reach;
 	struct activity *activity;
+	struct limited *limited;
 	struct meters *meters;
 	struct memory_budget *memory;
 	struct workpool *jmap_parsers;

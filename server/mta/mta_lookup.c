@@ -1,19 +1,23 @@
 /* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases,
- * recipients, senders, hosted, authors and forged.
+ * recipients, destinations, targets, senders, hosted, authors and forged.
  *
  * Postfix sends a socketmap only the whole address, so delimiters and catch-alls are resolved here.
  *
  * The MTA routes each target of an alias as a new recipient. An account is therefore returned only
  * by an address that leads back to it. If one account has no such address, the alias itself is
  * returned in place of all accounts, and LMTP expands it. The map recipients returns bound
- * addresses instead, which always lead to their accounts. */
+ * addresses instead, which always lead to their accounts. The map destinations also returns forward
+ * addresses for outside targets, and the map targets reverses those. */
 #include "server/auth/account_address.h"
 #include "server/auth/account_name.h"
 #include "server/auth/bound_address.h"
+#include "server/auth/forward_address.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/sender_check.h"
 #include "server/auth/sender_rule.h"
+#include "server/config/config.h"
 #include "server/directory/domain_find.h"
+#include "server/mta/mta_forwards.h"
 #include "server/mta/mta_private.h"
 #include "server/mta/mta_recipient.h"
 #include "storage/base/idna.h"
@@ -39,6 +43,7 @@ struct lookup_session {
 
 	/* For the map aliases. The memory is the dialog's arena. */
 	struct span key;
+	bool wants_forward_addresses;
 	struct alias_target {
 		const char *address;
 		const char *account_key; /* NULL for an outside address */
@@ -292,14 +297,17 @@ static void verify_next_target(struct lookup_session *s)
 		answer_targets(s);
 }
 
-/* Returns the address in the arena. Exim cannot route a domain in UTF-8. */
-static const char *routable_address(struct lookup_session *s, const char *address)
+/* Returns the address of an outside target in the arena. Exim cannot route a domain in UTF-8. */
+static const char *routable_address(struct lookup_session *s, const struct resolution *r, size_t i)
 {
-	char *ascii = idna_address_to_ascii(address);
-	const char *copy = arena_strdup(dialog_arena(&s->dialog), span_str(ascii));
+	struct arena *arena = dialog_arena(&s->dialog);
+	char *ascii = idna_address_to_ascii(r->outside[i]);
+	struct forward_address forward = { .target = arena_strdup(arena, span_str(ascii)) };
 
 	g_free(ascii);
-	return copy;
+	if (s->wants_forward_addresses)
+		forward.alias = mta_forwards_alias(arena_strdup(arena, s->key), r, arena);
+	return forward.alias != NULL ? forward_address_text(&forward, arena) : forward.target;
 }
 
 /* Returns the account's address in the arena. `detail` may be NULL. */
@@ -336,7 +344,7 @@ static void on_alias_resolved(void *data, const struct resolution *r)
 					       arena_strdup(arena, span_str(r->accounts[i].key)) };
 	for (size_t i = 0; i < r->outside_count; i++)
 		s->targets[r->account_count + i] =
-			(struct alias_target){ routable_address(s, r->outside[i]), NULL };
+			(struct alias_target){ routable_address(s, r, i), NULL };
 	verify_next_target(s);
 }
 
@@ -358,7 +366,7 @@ static bool put_bound_targets(struct lookup_session *s, const struct resolution 
 			return false;
 	}
 	for (size_t i = 0; i < r->outside_count; i++)
-		put_list_item(list, span_str(routable_address(s, r->outside[i])));
+		put_list_item(list, span_str(routable_address(s, r, i)));
 	return strlen("OK ") + list->bytes <= ANSWER_MAX_BYTES;
 }
 
@@ -377,6 +385,16 @@ static void on_recipient_resolved(void *data, const struct resolution *r)
 	buf_free(&list);
 }
 
+static void answer_target(struct lookup_session *s)
+{
+	struct forward_address forward;
+
+	if (forward_address_parse(s->key, dialog_arena(&s->dialog), &forward))
+		answer_lookup(s, MTA_ACCEPTED, span_str(forward.target));
+	else
+		answer_lookup(s, MTA_REFUSED, span_str(""));
+}
+
 /* ---- the dialog ---- */
 
 static void start_lookup(struct lookup_session *s, struct span map)
@@ -392,6 +410,8 @@ static void start_lookup(struct lookup_session *s, struct span map)
 						  .domain = domain };
 	bool is_address = local.bytes > 0 && domain.bytes > 0;
 
+	s->wants_forward_addresses =
+		span_is(map, "destinations") && front_config(front)->sending.limits_smtp;
 	dialog_wait(&s->dialog);
 	if (span_is(map, "domains") || span_is(map, "hosted"))
 		s->resolver = resolver_start(front, &of_domain, on_domain_resolved, s);
@@ -399,11 +419,15 @@ static void start_lookup(struct lookup_session *s, struct span map)
 		start_author_lookup(s);
 	else if (span_is(map, "forged"))
 		start_forgery_lookup(s);
+	else if (span_is(map, "targets"))
+		answer_target(s);
 	else if (!span_is(map, "mailboxes") && !span_is(map, "aliases") &&
-		 !span_is(map, "recipients") && !span_is(map, "senders"))
-		answer_lookup(s, MTA_INVALID,
-			      span_str("unknown map; use domains, mailboxes, aliases, recipients, "
-				       "senders, hosted, authors or forged"));
+		 !span_is(map, "recipients") && !span_is(map, "destinations") &&
+		 !span_is(map, "senders"))
+		answer_lookup(
+			s, MTA_INVALID,
+			span_str("unknown map; use domains, mailboxes, aliases, recipients, "
+				 "destinations, targets, senders, hosted, authors or forged"));
 	else if (!is_address)
 		answer_lookup(s, MTA_REFUSED, span_str(""));
 	else if (span_is(map, "senders"))

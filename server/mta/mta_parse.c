@@ -124,7 +124,9 @@ static void take_policy_attribute(struct span value, struct mta_policy_request *
 	struct span name = next_field(&value, '=');
 	uint64_t number;
 
-	if (span_is(name, "policy_context"))
+	if (span_is(name, "policy_context") && span_is(value, "destinations"))
+		r->has_forward_addresses = true;
+	else if (span_is(name, "policy_context"))
 		r->context = value;
 	else if (span_is(name, "sasl_username"))
 		r->login = value;

@@ -51,6 +51,9 @@ struct mta_policy_request {
 	uint32_t process; /* of the MTA, from `instance` or from `process`; 0: unknown */
 	uint64_t recipient_count;
 	uint64_t size; /* of the message; 0: unknown */
+	/* The context was "destinations". That differs from none only for mta_forwards.h, so
+	 * `context` is empty. */
+	bool has_forward_addresses;
 };
 
 /* Parses the request at the start of `in`. The results are set only for MTA_COMPLETE. */

@@ -1,7 +1,8 @@
 /* mta_policy.c: Postfix's policy delegation protocol. A request checks whether the recipient can
  * accept the message, like Dovecot's quota-status. If the client has logged in, the checks of
  * mta_submission.h follow or, for the sender, replace it. With policy_context=queue, the MTA
- * has already accepted the message, so a full or suspended account always defers it.
+ * has already accepted the message, so a full or suspended account always defers it. For the
+ * contexts "destinations" and "forward", see mta_forwards.h.
  *
  * The answer is never OK, which would make Postfix skip its remaining restrictions. */
 #include "replication/router/label.h"
@@ -186,6 +187,15 @@ static void check_recipient(struct policy_session *s)
 				    on_recipient_resolved, s);
 }
 
+static void check_leaving_copy(struct policy_session *s)
+{
+	if (mta_forwards_add_leaving(&s->forwards, s->address, dialog_arena(&s->dialog)))
+		mta_forwards_check(&s->forwards, on_forwards_checked, s);
+	else
+		refuse_recipient(s, "550 5.7.1", "This port is only for forwards by aliases",
+				 "the recipient is not a forward address");
+}
+
 /* ---- the dialog ---- */
 
 static bool take_policy(struct dialog *d, struct span in)
@@ -211,6 +221,8 @@ static bool take_policy(struct dialog *d, struct span in)
 	dialog_wait(d);
 	if (mta_is_sender_request(&r))
 		mta_submission_check(&s->submission, answer_action);
+	else if (span_is(r.context, "forward"))
+		check_leaving_copy(s);
 	else if (r.recipient.bytes > 0)
 		check_recipient(s);
 	else

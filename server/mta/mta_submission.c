@@ -161,7 +161,7 @@ static void on_submitter_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	} else if (fails_closed(s)) {
 		s->then(s->dialog, MTA_UNAVAILABLE, MTA_TRY_LATER);
 	} else {
-		send_limit_count(front_options(s->dialog->client.front)->metrics, SEND_UNCOUNTED);
+		send_limit_count(s->dialog->client.front, s->login, SEND_UNCOUNTED);
 		on_limits_checked(s, SEND_UNCOUNTED);
 	}
 }

@@ -62,18 +62,26 @@ bool alias_counters_allow(const struct alias_counters *c, uint64_t alias, uint32
 	return send_counter_allows(&charged, more, defaults);
 }
 
-bool alias_counters_take(struct alias_counters *c, uint64_t alias, uint32_t count,
-			 struct send_limits defaults)
+void alias_counters_add(struct alias_counters *c, uint64_t alias, uint32_t count)
 {
 	size_t i = index_of_alias(c, alias);
 
-	if (!alias_counters_allow(c, alias, count, defaults))
-		return false;
+	if (count == 0)
+		return;
 	if (i == ALIAS_COUNTERS_MAX)
 		i = index_of_lowest(c); /* ALC2 */
 	else if (i == c->count)
 		c->at[c->count++].counter = (struct send_counter){ .now = c->total.now };
 	c->at[i].alias = alias;
-	(void)send_counter_take(&c->at[i].counter, count, (struct send_limits){ 0 });
-	return send_counter_take(&c->total, count, defaults);
+	send_counter_add(&c->at[i].counter, count);
+	send_counter_add(&c->total, count);
+}
+
+bool alias_counters_take(struct alias_counters *c, uint64_t alias, uint32_t count,
+			 struct send_limits defaults)
+{
+	if (!alias_counters_allow(c, alias, count, defaults))
+		return false;
+	alias_counters_add(c, alias, count);
+	return true;
 }

@@ -14,7 +14,7 @@
 
 enum { ALIAS_COUNTERS_MAX = 16 };
 
-/* In CountRecipients, this and the alias's hexadecimal hash follow SEND_COUNTER_ALIASES. */
+/* Before FEATURE_ALIAS_FIELD, this and the alias's hexadecimal hash end CountRecipients.domain. */
 #define ALIAS_COUNTERS_SEPARATOR "\n"
 
 struct alias_counters {
@@ -32,6 +32,8 @@ void alias_counters_put(const struct alias_counters *c, struct buf *out);
 
 bool alias_counters_allow(const struct alias_counters *c, uint64_t alias, uint32_t more,
 			  struct send_limits defaults);
+/* Counts the recipients regardless of the limits. */
+void alias_counters_add(struct alias_counters *c, uint64_t alias, uint32_t count);
 /* Counts all the recipients, or returns false and counts none if they would exceed the share. */
 bool alias_counters_take(struct alias_counters *c, uint64_t alias, uint32_t count,
 			 struct send_limits defaults);

@@ -1,11 +1,12 @@
 #include "storage/base/send_counter.h"
 
+#include "storage/base/time_units.h"
+
 #include <glib.h>
 #include <inttypes.h>
 #include <string.h>
 
 enum {
-	HOUR = 3600,
 	LINE_BYTES = 4 * 17 + SEND_COUNTER_HOURS * 9,
 	REFUSAL_SECONDS = 60, /* A client that keeps trying causes one write in this time. */
 };
@@ -27,9 +28,9 @@ void send_counter_parse(struct span text, int64_t now, struct send_counter *ret)
 	line[text.bytes] = '\0';
 	int64_t hour = (uint32_t)next_number(&at);
 
-	if (hour == now / HOUR + 1) /* The clock of the last writer is ahead of ours. */
-		ret->now = hour * HOUR;
-	int64_t age = ret->now / HOUR - hour;
+	if (hour == now / HOUR_SECONDS + 1) /* The clock of the last writer is ahead of ours. */
+		ret->now = hour * HOUR_SECONDS;
+	int64_t age = ret->now / HOUR_SECONDS - hour;
 
 	for (int64_t i = age; i < age + SEND_COUNTER_HOURS; i++) {
 		uint32_t count = (uint32_t)next_number(&at);
@@ -44,7 +45,7 @@ void send_counter_parse(struct span text, int64_t now, struct send_counter *ret)
 
 void send_counter_put(const struct send_counter *c, struct buf *out)
 {
-	buf_printf(out, "%" PRIx64, (uint64_t)(c->now / HOUR));
+	buf_printf(out, "%" PRIx64, (uint64_t)(c->now / HOUR_SECONDS));
 	for (int i = 0; i < SEND_COUNTER_HOURS; i++)
 		buf_printf(out, " %x", c->count[i]);
 	buf_printf(out, " %" PRIx64 " %" PRIx64 " %" PRIx64, (uint64_t)c->refused,
@@ -54,12 +55,12 @@ void send_counter_put(const struct send_counter *c, struct buf *out)
 uint64_t send_counter_used(const struct send_counter *c, enum send_period p)
 {
 	unsigned hours = p == SEND_HOUR ? 1 : SEND_COUNTER_HOURS - 1;
-	uint64_t overlap = (uint64_t)(HOUR - c->now % HOUR);
+	uint64_t overlap = (uint64_t)(HOUR_SECONDS - c->now % HOUR_SECONDS);
 	uint64_t sum = 0;
 
 	for (unsigned i = 0; i < hours; i++)
 		sum += c->count[i];
-	return sum + (c->count[hours] * overlap + HOUR - 1) / HOUR;
+	return sum + (c->count[hours] * overlap + HOUR_SECONDS - 1) / HOUR_SECONDS;
 }
 
 uint64_t send_counter_limit(const struct send_counter *c, enum send_period p,
@@ -81,11 +82,16 @@ bool send_counter_allows(const struct send_counter *c, uint32_t more, struct sen
 	return true;
 }
 
+void send_counter_add(struct send_counter *c, uint32_t count)
+{
+	c->count[0] += MIN(count, UINT32_MAX - c->count[0]);
+}
+
 bool send_counter_take(struct send_counter *c, uint32_t count, struct send_limits defaults)
 {
 	if (!send_counter_allows(c, count, defaults))
 		return false;
-	c->count[0] += MIN(count, UINT32_MAX - c->count[0]);
+	send_counter_add(c, count);
 	return true;
 }
 

@@ -52,6 +52,8 @@ uint64_t send_counter_limit(const struct send_counter *c, enum send_period p,
 			    struct send_limits defaults);
 bool send_counter_allows(const struct send_counter *c, uint32_t more, struct send_limits defaults);
 
+/* Counts the recipients regardless of the limits. */
+void send_counter_add(struct send_counter *c, uint32_t count);
 /* Counts all the recipients, or returns false and counts none if they would exceed a limit. */
 bool send_counter_take(struct send_counter *c, uint32_t count, struct send_limits defaults);
 /* Subtracts recipients whose message was not sent after all. */

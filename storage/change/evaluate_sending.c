@@ -11,11 +11,10 @@
 static bool take_from_counter(struct alias_counters *c, const Tm__CountRecipients *op)
 {
 	const struct send_limits defaults = { { op->hour_max, op->day_max } };
-	const char *alias = strstr(op->domain, ALIAS_COUNTERS_SEPARATOR);
 
-	if (alias == NULL)
+	if (op->alias == 0)
 		return send_counter_take(&c->total, op->take, defaults);
-	return alias_counters_take(c, g_ascii_strtoull(alias + 1, NULL, 16), op->take, defaults);
+	return alias_counters_take(c, op->alias, op->take, defaults);
 }
 
 /* Applies the op to a stored counter. Returns false if the recipients would exceed a limit. */
@@ -74,7 +73,6 @@ static enum evaluated count_for_domain(struct evaluation *e, const Tm__CountReci
 	Tm__DirectoryRow empty = TM__DIRECTORY_ROW__INIT;
 
 	change.key = domain_counter_key(e->arena, op->domain);
-	change.key[strcspn(change.key, ALIAS_COUNTERS_SEPARATOR)] = '\0';
 	change.row = eval_directory_row(e, change.key);
 	if (change.row == NULL)
 		change.row = &empty;
@@ -86,11 +84,27 @@ static enum evaluated count_for_domain(struct evaluation *e, const Tm__CountReci
 	return evaluate_change_directory(e, &change);
 }
 
+/* Converts the op of a node that does not use FEATURE_ALIAS_FIELD. */
+static Tm__CountRecipients with_alias_field(struct evaluation *e, const Tm__CountRecipients *op)
+{
+	Tm__CountRecipients copy = *op;
+	char *hash = eval_strdup(e, op->domain);
+
+	copy.domain = strsep(&hash, ALIAS_COUNTERS_SEPARATOR);
+	if (hash != NULL)
+		copy.alias = g_ascii_strtoull(hash, NULL, 16);
+	return copy;
+}
+
 enum evaluated evaluate_count_recipients(struct evaluation *e, const Tm__CountRecipients *op)
 {
 	if (!eval_knows(e, FEATURE_SEND_LIMITS))
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
-	return op->domain[0] == '\0' ? count_for_account(e, op) : count_for_domain(e, op);
+	if (op->domain[0] == '\0')
+		return count_for_account(e, op);
+	const Tm__CountRecipients converted = with_alias_field(e, op);
+
+	return count_for_domain(e, &converted);
 }
 
 void eval_delete_domain_counter(struct evaluation *e, const char *domain)

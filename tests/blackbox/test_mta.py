@@ -159,8 +159,8 @@ def test_a_temporary_failure_closes_the_connection():
     ("forged", "joe/ann@shop.example", "OK shop.example"), ("forged", "joe/x@example.org", MISSING),
     ("forged", "ann@shop.example/x@example.org", "OK example.org"), ("forged", "joe/x", MISSING),
     ("forged", "", "PERM the key has no valid login"),
-    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, senders, "
-     "hosted, authors or forged")])
+    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, "
+     "destinations, targets, senders, hosted, authors or forged")])
 def test_lookups(lookup, table, key, answer):
     assert lookup.get(table, key) == answer
 
@@ -301,7 +301,7 @@ def test_a_new_configuration_is_ready_for_an_mta(generated):
     assert [generated.value("lmtp." + name) for name in ("domains", "detail-folders")] == [
         '["example.org"]', "false"]
     main_cf = tidemark("mta", "postfix", "--config", generated.path).stdout
-    assert "virtual_alias_maps = socketmap:inet:127.0.0.1:7152:recipients\n" in main_cf
+    assert "virtual_alias_maps = socketmap:inet:127.0.0.1:7152:destinations\n" in main_cf
 
 
 def test_dns_records(generated):

@@ -9,12 +9,12 @@ import pytest
 
 from lib.jmap_sender import Sender, envelope
 from lib.mails import simple_mail
-from lib.mtac import Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
-from lib.mtas import Exim, Postfix
+from lib.mtac import Lookup, Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
+from lib.mtas import Exim, Postfix, replaced
 from lib.server import ROOT, Admin, binary
 from lib.smtp_relay import Relay
-from lib.submissions import (FAR, begin, check_ended_sessions, check_limit, counts, delivered,
-                             logged_in, submit)
+from lib.submissions import (FAR, at_limit, begin, check_ended_sessions, check_limit, counts,
+                             delivered, forwarded, logged_in, submit)
 from lib.waiting import wait_until
 from tidemark.machine import Machine
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections
@@ -28,8 +28,13 @@ ACCOUNT_LIMIT, DOMAIN_LIMIT = "450 4.7.1 This account", "450 4.7.1 Your domain"
 
 
 class ReleasedPostfix(Postfix):
-    """Has the submission services that release 0.13.0 printed."""
+    """Has the submission services of release 0.13.0, and counts forwards like 0.14.0."""
     master_edits = ((r"^  -o \{ smtpd_end_of_data.*\n.*\n", ""), ("=submission ", "=sender "))
+
+    def settings(self, config):
+        return replaced(super().settings(config), (":destinations$", ":recipients"),
+                        (r"\{ (\S+), policy_context=destinations \}", r"\1"),
+                        (r"^(transport_maps|enable_original_recipient) .*", ""))
 
 
 @pytest.fixture(scope="module")
@@ -78,7 +83,7 @@ def send_by_jmap(sender, count):
 
 
 def test_smtp_and_jmap_share_the_limits_of_account_and_domain(server, relay):
-    _, joe, ann = new_domain(server)
+    domain, joe, ann = new_domain(server)
     port, before = server.ports["policy"], server.admin.metrics()
     joes, anns = Sender(server, joe), Sender(server, ann)
     assert submit(port, joe, 3) == "DUNNO"
@@ -94,6 +99,9 @@ def test_smtp_and_jmap_share_the_limits_of_account_and_domain(server, relay):
     relay.reset()
     wait_until(lambda: counts(server.admin, ann) == [0, 5, 0])
     assert submit(port, ann, 3) == "DUNNO"
+    assert joe in at_limit(server.admin, "account_sending")
+    assert ann not in at_limit(server.admin, "account_sending")
+    assert domain in at_limit(server.admin, "domain_sending")
     for limit in "account", "domain":
         name = 'tidemark_sending_limited_total{limit="%s"}' % limit
         assert server.admin.metrics()[name] - before[name] == 2
@@ -108,7 +116,9 @@ def test_the_commands_show_change_and_reset(server):
     assert submit(port, joe).startswith(ACCOUNT_LIMIT)
     shown = command(server, "account", "show", joe)
     assert all(text in shown for text in ("sending limit is reached", "20 of 20", "20 of 30"))
+    assert joe in at_limit(server.admin, "account_sending")
     command(server, "account", "sending", joe, "--reset")
+    assert joe not in at_limit(server.admin, "account_sending")
     assert submit(port, joe, 10) == "DUNNO"
     assert json.loads(command(server, "domain", "show", domain))["sending"]["domain"]["reached"]
 
@@ -210,7 +220,7 @@ def test_through_a_real_mta(server, mta, check):
 def test_aliases_forward_within_a_limit_of_their_own(server, mta):
     domain, joe, _ = new_domain(server)
     page, club, info = "/domains/%s/sending" % domain, "club@" + domain, "info@" + domain
-    add_alias(server.admin, club, joe, *("%d@outside.example" % i for i in range(4)))
+    add_alias(server.admin, club, *("%d@outside.example" % i for i in range(4)))
     add_alias(server.admin, info, joe)
     mta.send([club], simple_mail())
     assert len(delivered(mta)) == 4
@@ -219,19 +229,27 @@ def test_aliases_forward_within_a_limit_of_their_own(server, mta):
         assert begin(c, joe, club, FAR) == [450, 250]
     assert server.admin.checked("GET", page)["aliases"]["last_refused"]
     assert counts(server.admin, joe) == [0, 0, 0]
-    for change in ("DELETE", page), ("PUT", page, {"day": 12}):
+    for change in ("DELETE", page), ("PUT", page, {"day": 16}):
         server.admin.checked(*change)
         mta.send([club], simple_mail())
-    assert len(delivered(mta)) == 8
+        assert len(delivered(mta)) == 4
     server.admin.checked("DELETE", "/domains/" + domain)
     wait_until(lambda: server.admin.request("GET", page)[0] == 404)
 
 
-def forwarded(server, domain):
-    return server.admin.checked("GET", "/domains/%s/sending" % domain)["aliases"]["day"]["used"]
+def test_a_message_counts_each_target_once(server, mta):
+    domain, joe, _ = new_domain(server)
+    add_alias(server.admin, "info@" + domain, joe, FAR)
+    add_alias(server.admin, "sales@" + domain, FAR)
+    mta.send(["sales@" + domain, *("info+%d@%s" % (i, domain) for i in range(20))], simple_mail())
+    mta.drain()
+    assert {to for mail in mta.sink.take() for to in mail.recipients} == {FAR}
+    assert forwarded(server.admin, domain) == 1
 
 
 def test_a_flooded_alias_leaves_room_for_the_others(server, mta):
+    if type(mta) is Postfix:
+        pytest.skip("counts a copy only when it leaves, as test_mail_stack.py checks")
     domain, joe, _ = new_domain(server)
     club, info = "club@" + domain, "info@" + domain
     add_alias(server.admin, club, FAR, "other@outside.example")
@@ -241,33 +259,73 @@ def test_a_flooded_alias_leaves_room_for_the_others(server, mta):
         for _ in range(5):
             assert begin(c, FAR, club) == [250]
             c.rset()
-        assert forwarded(server, domain) == 0
-        assert c.sendmail(FAR, [club, joe, "Club+x@" + domain], simple_mail()) == {}
+        assert forwarded(server.admin, domain) == 0
+        for _ in range(2):
+            assert c.sendmail(FAR, [club, joe, "Club+x@" + domain], simple_mail()) == {}
         assert slow.data(simple_mail())[0] == 450
         assert begin(c, FAR, "club+y@" + domain, info, joe) == [450, 250, 250]
         assert c.data(simple_mail())[0] == 250
     with logged_in(mta, joe) as c:
         assert c.sendmail(joe, [info, joe], simple_mail()) == {}
-    assert forwarded(server, domain) == 6
+    assert forwarded(server.admin, domain) == 6
     assert mta.rcpt("postmaster@" + domain) == 250
     delivered(mta)
 
 
 def test_a_catch_all_has_one_share_among_many_aliases(server):
     domain = "many.example"
-    add_domain(server.admin, domain, catch_all=[FAR])
+    add_domain(server.admin, domain, catch_all=["%d%s" % (i, FAR) for i in range(20)])
     server.admin.checked("PUT", "/domains/%s/sending" % domain, {"day": 40})
     with Policy(server.ports["policy"]) as c:
         def passes(state, user, instance=""):
             return c.check(protocol_state=state, recipient=user and "%s@%s" % (user, domain),
                            instance=instance) == "DUNNO"
 
-        assert sum(passes("RCPT", "x%d" % i, "1.a") for i in range(30)) == 20
+        assert all(passes("RCPT", "x%d" % i, "1.a") for i in range(30))
         assert passes("END-OF-MESSAGE", "", "1.a")
         for i in range(18):
             add_alias(server.admin, "a%d@%s" % (i, domain), FAR)
             assert passes("END-OF-MESSAGE", "a%d" % i) and not passes("RCPT", "y")
-    assert forwarded(server, domain) == 38
+    assert forwarded(server.admin, domain) == 38
+    assert at_limit(server.admin, "alias_sending").count("*@" + domain) == 1
+
+
+def test_rcpt_allows_for_the_earlier_recipients_of_its_message(server):
+    domain, _, _ = new_domain(server)
+    for i in range(4):
+        add_alias(server.admin, "a%d@%s" % (i, domain), *("%d.%d%s" % (i, n, FAR) for n in range(3)))
+    with Policy(server.ports["policy"]) as c:
+        assert [c.check(protocol_state="RCPT", recipient="a%d@%s" % (i, domain), instance="1.a")[:3]
+                for i in (0, 1, 2, 2, 0)] == ["DUN", "DUN", "450", "450", "DUN"]
+        assert c.check(protocol_state="END-OF-MESSAGE", instance="1.a") == "DUNNO"
+    assert forwarded(server.admin, domain) == 6
+
+
+def test_an_alias_has_its_share_before_finalize(relay):
+    s = serve_mta(extra=OPTIONS % relay.port)
+    s.env["TIDEMARK_PROTOCOL"] = "10"
+    s.start()
+    try:
+        add_domain(s.admin, "old.example", catch_all=[FAR])
+        with Policy(s.ports["policy"]) as c:
+            assert [c.check(protocol_state="END-OF-MESSAGE", recipient="x@old.example")[:3]
+                    for _ in range(5)] == ["DUN"] * 4 + ["450"]
+        assert forwarded(s.admin, "old.example") == 4 and s.stop() == 0
+    finally:
+        s.remove()
+
+
+def test_a_forward_address_is_valid_only_on_the_way_out(server):
+    domain, joe, _ = new_domain(server)
+    add_alias(server.admin, "out@" + domain, FAR)
+    with Lookup(server.ports["lookup"]) as maps, Policy(server.ports["policy"]) as c:
+        address = maps.get("destinations", "Out+x@" + domain).removeprefix("OK ")
+        assert maps.get("targets", address) == "OK " + FAR
+        assert [c.check(protocol_state="RCPT", policy_context=context, recipient=to)[:3]
+                for context, to in (("destinations", address), ("forward", joe),
+                                    ("forward", "." + address), ("queue", address),
+                                    ("forward", address))] == ["550", "550", "550", "450", "DUN"]
+    assert forwarded(server.admin, domain) == 1
 
 
 def test_a_restart_neither_ends_nor_revives_a_connection(server, mta):

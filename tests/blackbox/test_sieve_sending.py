@@ -5,6 +5,7 @@ import pytest
 
 from lib.mails import simple_mail
 from lib.smtp_relay import Relay
+from lib.submissions import at_limit
 from lib.waiting import wait_until
 from sieve_scripts import NEEDS_SIEVE, Filtered, codes, hop, told
 
@@ -176,6 +177,7 @@ def test_an_account_sends_so_many_mails_an_hour(sending, relay):
     assert "forwarding-limit" in [warning["what"] for warning in shown["odd"]]
     assert [shown["sending"][key]["day"]["used"] for key in ("forwards", "account")] == [
         HOUR_MAX, 0]
+    assert at_limit(sending.server.admin, "account_forwarding") == ["joe"]
     cleared = sending.server.admin.checked("DELETE", "/accounts/joe/sending")["forwards"]
     assert shown["sending"]["forwards"]["last_refused"] and not cleared["reached"]
 

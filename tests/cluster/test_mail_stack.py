@@ -17,6 +17,7 @@ from lib.managesievec import Sieve
 from lib.mtac import SERVICES, add_alias, add_domain, edit_config, mta_section, tidemark
 from lib.mtas import STRANGER, contents
 from lib.ports import free_ports
+from lib.submissions import at_limit, delivered, forwarded
 from lib.waiting import wait_until
 
 ANN, BOB, SRS = "ann@a.example", "bob@b.example", "hoster-srs.example"
@@ -25,7 +26,7 @@ FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
 SENDING = """sending: {relay: "smtp://127.0.0.1:%d", check-from: true, enforce-dmarc: true,
           forwarders: [192.0.2.128/25, "2001:db8::/64", lists.example],
-          spf-name: _spf.hoster.example}
+          spf-name: _spf.hoster.example, limit-smtp: true, counter-timeout: 60s}
 """
 
 
@@ -250,6 +251,17 @@ def test_an_unproven_hosted_sender_never_leaves_unchanged(site):
         site.receive("out@a.example", CEO, CEO + ".checked.tidemark.invalid")
 
 
+def test_an_empty_sender_gives_no_spf_pass_for_the_hosters_domain(site):
+    redirect = site.with_script("bounces", 'redirect "%s";' % FAR)
+    for author in "boss@hoster.example", "%s, x@WWW.Hoster.example" % AUTHOR:
+        assert site.submit(author, sender="").sender == "unproven@sender.invalid"
+    for forwarder in "out@a.example", redirect:
+        site.receive(forwarder, "boss@hoster.example", "")
+        assert site.mta.sent().sender.endswith("@" + SRS)
+        site.receive(forwarder, "daemon@outside.example", "")
+        assert site.mta.sent().sender == ""
+
+
 def test_dmarc_rejects_except_for_forwarders_and_dns_failures(site):
     for name in "strict", "no-policy", "no-spf", "no-include":
         site.names.publish('_dmarc.%s.example. IN TXT "v=DMARC1; p=reject"\n'
@@ -343,6 +355,37 @@ def test_strangers_get_no_signature(site):
 def test_spam_is_rejected(site):
     with site.mta.connect() as c, pytest.raises(smtplib.SMTPDataError, match="554"):
         c.sendmail(AUTHOR, [ANN], message(AUTHOR, body=GTUBE))
+
+
+def test_a_stranger_cannot_close_an_alias(site):
+    domain, kim, page = "shop.example", "kim@shop.example", "/domains/shop.example/sending"
+    info, out = "info@" + domain, "out@" + domain
+    add_domain(site.admin, domain)
+    site.admin.add(kim, "pw")
+    add_alias(site.admin, info, kim, FAR)
+    add_alias(site.admin, out, FAR)
+    site.admin.checked("PUT", page, {"day": 4})
+    flood = ["info+%d@%s" % (i, domain) for i in range(60)]
+    with site.mta.connect() as c, pytest.raises(smtplib.SMTPDataError, match="554"):
+        c.sendmail(AUTHOR, [out, *flood], message(AUTHOR, body=GTUBE))
+    assert forwarded(site.admin, domain) == 0
+    site.mta.send(flood, message(AUTHOR))
+    assert delivered(site.mta) == [FAR] and forwarded(site.admin, domain) == 1
+    site.receive(info)
+    assert delivered(site.mta) == [FAR]
+
+    inbox = site.cluster.connect(1, clusters.Account(kim, "pw", None), "INBOX")
+    before = inbox.mirror.exists
+    for _ in range(2):
+        site.receive(info)
+    wait_until(lambda: inbox.okay("NOOP") and inbox.mirror.exists == before + 2)
+    wait_until(lambda: at_limit(site.admin, "alias_sending") == [info])
+    assert not site.mta.sink.mails
+    site.receive(out)  # The flood has left room for the domain's other aliases.
+    wait_until(lambda: site.mta.sink.mails and site.mta.rcpt(out) == 450)
+    assert site.mta.rcpt(info) == 250 and len(site.mta.sink.take()) == 1
+    site.admin.checked("DELETE", page)
+    assert delivered(site.mta) == [FAR] * 2 and forwarded(site.admin, domain) == 2
 
 
 def test_forwarded_mail_passes_spf_and_its_bounce_returns(site):

@@ -3,6 +3,7 @@ import concurrent.futures
 import itertools
 import os
 import signal
+import subprocess
 
 import pytest
 
@@ -10,7 +11,7 @@ from lib import clusters, consoles
 from lib.browser import Browser
 from lib.mtac import Policy, add_domain, edit_config
 from lib.ports import free_ports
-from lib.submissions import counts, submit
+from lib.submissions import at_limit, counts, submit
 from lib.waiting import wait_until
 
 OPTIONS = """mta: {policy: "127.0.0.1:%d"}
@@ -43,6 +44,20 @@ def accepted(ports, names):
 
 
 @pytest.mark.ci
+def test_each_node_lists_an_account_that_another_has_refused(site):
+    cluster, ports = site
+    joe = "joe@stolen.example"
+    cluster.admin(1).add(joe, "pw")
+    assert submit(ports[2], joe, 21).startswith("450 ")
+    wait_until(lambda: all(joe in at_limit(cluster.admin(n), "account_sending") for n in ports))
+    done = subprocess.run([clusters.ROOT + "/ops/cluster", "status", "--dir", cluster.dir],
+                          env=cluster.env, capture_output=True, text=True)
+    assert "accounts at their sending limit: " + joe in done.stderr
+    cluster.admin(3).checked("DELETE", "/accounts/%s/sending" % joe)
+    wait_until(lambda: not any(at_limit(cluster.admin(n), "account_sending") for n in ports))
+
+
+@pytest.mark.ci
 def test_limits_are_exact_on_three_nodes_and_survive_a_failover(site):
     cluster, ports = site
     names = ["u%d@shop.example" % i for i in range(4)]
@@ -70,6 +85,8 @@ def test_the_console_shows_changes_and_clears_the_counters(site, tmp_path):
         browser.see("20 of 20", "Limit reached")
         assert not browser.has("Clear counts") and "Whole domain" not in browser.text()
         consoles.open_as_operator(browser, cluster)
+        browser.go("#/cluster")
+        browser.see("Accounts at their sending limit", joe)
         browser.go(consoles.page_of(joe))
         browser.see("sending limit is reached", "Last held back", "20 of 50")
         for page in consoles.page_of(joe), "#/domains/" + domain:

@@ -195,6 +195,7 @@ class Postfix(Mta):
 
     def __init__(self, config, more=""):
         self.more = more
+        self.forward_service, = free_ports(1)
         super().__init__(config, "postfix", "postfix")
 
     def settings(self, config):
@@ -207,12 +208,14 @@ class Postfix(Mta):
             "public", "trace")))
         self.write("etc/main.cf", POSTFIX_MAIN.format(folder=self.folder, root=self.root,
                                                       sink=self.sink.port)
-                   + self.settings(config) + self.more)
+                   + self.settings(config).replace("]:7154}", "]:%d}" % self.forward_service)
+                   + self.more)
         self.write("etc/master.cf", replaced(
             contents(self.root + "/usr/share/postfix/master.cf.dist")
             + printed("postfix", "--master", "--config", config),
             (r"^(pickup .*) 60 ", r"\1 1 "),
             (r"^(qmgr .*) 300 ", r"\1 1 "),
+            (":7154 inet", ":%d inet" % self.forward_service),
             *((r"^%s +inet" % name, "127.0.0.1:%d inet" % getattr(self, name))
               for name in ("smtp", "submission", "submissions")), *self.master_edits))
         # Postfix delays its start while main.cf looks as if it were still being written.

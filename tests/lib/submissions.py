@@ -21,6 +21,16 @@ def counts(admin, name):
     return [report[key]["day"]["used"] for key in ("account", "domain", "forwards")]
 
 
+def forwarded(admin, domain):
+    return admin.checked("GET", "/domains/%s/sending" % domain)["aliases"]["day"]["used"]
+
+
+def at_limit(admin, check):
+    """Returns the names that a health check lists."""
+    return [name for problem in admin.checked("GET", "/cluster/health")["problems"]
+            if problem["check"] == check for name in problem["what"].split(": ")[1].split(", ")]
+
+
 @contextlib.contextmanager
 def logged_in(mta, name, password="pw"):
     with contextlib.closing(mta.connect_for_submission()) as c:

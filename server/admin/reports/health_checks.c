@@ -5,6 +5,7 @@
 #include "server/admin/reports/health_backups.h"
 #include "server/admin/reports/health_options.h"
 #include "server/admin/reports/health_probes.h"
+#include "server/admin/reports/health_sending.h"
 #include "server/admin/reports/health_standby.h"
 #include "storage/base/clock.h"
 #include "storage/base/time_units.h"
@@ -495,6 +496,7 @@ bool health_check(const struct health *h)
 	health_check_unknown(h);
 	health_check_options(h);
 	health_check_standby(h);
+	health_check_sending(h);
 	json_array_foreach (h->nodes, i, one) {
 		json_int_t id = admin_json_number(one, "id");
 

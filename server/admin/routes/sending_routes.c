@@ -5,6 +5,7 @@
 #include "server/auth/send_limit.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
+#include "server/front/limited.h"
 
 struct sending_call {
 	struct pending *pending;
@@ -23,6 +24,17 @@ static void on_sending_report(void *pending, Tm__Outcome outcome, json_t *report
 
 static void change_counter_of(struct sending_call *c, enum send_scope scope);
 
+static void finish_counter_change(struct sending_call *c)
+{
+	struct limited *limited = front_options(c->pending->accounts->front)->limited;
+
+	if (c->domain == NULL)
+		limited_note(limited, LIMITED_ACCOUNT_RESET, c->pending->name);
+	else
+		limited_note(limited, LIMITED_DOMAIN_RESET, c->domain);
+	sending_report_read(c->pending, c->domain, on_sending_report, c->pending);
+}
+
 /* A domain's limits and resets also apply to the counter of its aliases. */
 static void on_counter_changed(void *data, struct ask *a, const Tm__OpResult *r)
 {
@@ -32,7 +44,7 @@ static void on_counter_changed(void *data, struct ask *a, const Tm__OpResult *r)
 	if (r->outcome == TM__OUTCOME__DONE && c->scope == SEND_DOMAIN)
 		change_counter_of(c, SEND_ALIASES);
 	else if (r->outcome == TM__OUTCOME__DONE)
-		sending_report_read(c->pending, c->domain, on_sending_report, c->pending);
+		finish_counter_change(c);
 	else
 		pending_failed(c->pending, r->outcome);
 }

@@ -448,7 +448,7 @@ static void on_domain_charged(void *data, enum send_verdict verdict)
 
 static void refuse_over_limit(struct sending *s)
 {
-	send_limit_count(front_options(s->o.front)->metrics, SEND_ACCOUNT_LIMITED);
+	send_limit_count(s->o.front, s->o.name, SEND_ACCOUNT_LIMITED);
 	tell(s, LIMITED, "");
 	s->result.error =
 		set_error("rateLimit", "Nothing was sent, because this account has reached "

@@ -31,6 +31,7 @@ IS_FOUND = \N^\d+:OK (.*),$\N
 IS_MISSING = \N^\d+:NOTFOUND \N
 IS_ANSWER = \N^\d+:(OK|NOTFOUND) \N
 HAS_OUTSIDE_TARGET = \N:OK .*(?<!\.tidemark\.invalid),\N
+ALL_BUT_OUTSIDE_TARGETS = \N^\d+:OK |[^,]*\.tidemark\.invalid,\N
 TRY_LATER = Temporary lookup failure, try again later
 
 begin acl
@@ -81,6 +82,9 @@ check_recipient:
             to${md5:$local_part@$domain}=${quote:${if match{$acl_m_targets}{IS_FOUND}{$1}}}
   require verify = recipient
   warn    condition = ${if match{$acl_m_targets}{HAS_OUTSIDE_TARGET}}
+          set acl_m_outside = ${md5:${sg{$acl_m_targets}{ALL_BUT_OUTSIDE_TARGETS}{}}}
+          condition = ${if !match{$acl_m_forwarded}{$acl_m_outside}}
+          set acl_m_forwarded = $acl_m_forwarded $acl_m_outside
           set acl_m_aliases = $acl_m_aliases ${base64:%(address)s} :
   accept
 

@@ -7,7 +7,7 @@ COMMAND = Command(
     "print the configuration that connects Postfix or Exim to this server",
     (Verb("postfix", "print the settings for Postfix's main.cf", "mta.verbs:print_postfix",
           options=(
-              Option("--master", "", "Print the submission services for master.cf instead."),
+              Option("--master", "", "Print the services for master.cf instead."),
               Option("--rspamd", "", "Add rspamd, which filters mail and signs it with DKIM."),
               Option("--srs", "", "Add postsrsd, so that forwarded mail passes SPF."),
               Option("--sni", "", "Add the certificates of the domains."))),
