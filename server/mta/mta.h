@@ -8,8 +8,8 @@
  *   MX2  A failure to read an account or a domain is reported as temporary, never as "unknown" or
  *        as a wrong password.
  *   MX3  Only addresses in listed or added domains are confirmed.
- *   MX4  A bound address (bound_address.h) or a forward address (forward_address.h) is valid only in
- *        the MTA's queue. No map confirms it as a recipient, and the policy service refuses it
+ *   MX4  A bound address (bound_address.h) or a forward address (forward_address.h) is valid only
+ *        in the MTA's queue. No map confirms it as a recipient, and the policy service refuses it
  *        from SMTP clients.
  *   MX5  The MTA queues its requests behind each other, so they fail immediately once their
  *        partition has been unavailable for 30 s (O12). */

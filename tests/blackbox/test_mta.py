@@ -304,6 +304,18 @@ def test_a_new_configuration_is_ready_for_an_mta(generated):
     assert "virtual_alias_maps = socketmap:inet:127.0.0.1:7152:destinations\n" in main_cf
 
 
+def test_the_printed_transport_maps_keep_the_existing_tables(generated, tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    tables = "hash:/etc/postfix/transport"
+    for _ in "first", "again":
+        (tmp_path / "postconf").write_text("#!/bin/sh\necho '%s'\n" % tables)
+        (tmp_path / "postconf").chmod(0o755)
+        main_cf = tidemark("mta", "postfix", "--config", generated.path).stdout
+        tables = main_cf.partition("\ntransport_maps = ")[2].partition("\n")[0]
+        assert tables.startswith("inline:{forward.")
+        assert tables.split()[1:] == ["hash:/etc/postfix/transport"]
+
+
 def test_dns_records(generated):
     generated.add('jmap: {tls: "*:443"}\npop3s: {listen: "127.0.0.1:995"}\n')
     lines = tidemark("domain", "dns", "Bücher.example", "--config", generated.path).stdout

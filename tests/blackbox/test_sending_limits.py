@@ -293,7 +293,8 @@ def test_a_catch_all_has_one_share_among_many_aliases(server):
 def test_rcpt_allows_for_the_earlier_recipients_of_its_message(server):
     domain, _, _ = new_domain(server)
     for i in range(4):
-        add_alias(server.admin, "a%d@%s" % (i, domain), *("%d.%d%s" % (i, n, FAR) for n in range(3)))
+        add_alias(server.admin, "a%d@%s" % (i, domain),
+                  *("%d.%d%s" % (i, n, FAR) for n in range(3)))
     with Policy(server.ports["policy"]) as c:
         assert [c.check(protocol_state="RCPT", recipient="a%d@%s" % (i, domain), instance="1.a")[:3]
                 for i in (0, 1, 2, 2, 0)] == ["DUN", "DUN", "450", "450", "DUN"]

@@ -173,7 +173,10 @@ def test_a_signature_survives_forwarding(site):
     with site.mta.connect_for_submission() as c:
         c.login(ANN, "pw")
         c.sendmail(ANN, ["kim@b.example"], message(ANN, "Kim <kim@b.example> ,\r\n x@Y.example"))
-    assert site.signed_by(site.mta.sent()) == "a.example"
+        assert site.signed_by(site.mta.sent()) == "a.example"
+        c.sendmail(ANN, ["out@a.example"], message(ANN))
+    mail = site.mta.sent()
+    assert (site.signed_by(mail), mail.sender) == ("a.example", ANN)
 
 
 def test_delivery_and_forwarding_leave_a_message_unchanged(site):
