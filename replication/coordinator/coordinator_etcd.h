@@ -29,8 +29,9 @@
  *       leader fails hangs for 7 s, whereas a new one succeeds after 0.6 s.
  *   E5  All reads are linearizable. Lists are read in pages of 1,000 keys, all at one revision.
  *   E6  Each node has one watch, on a separate connection, and reopens it at the next member after
- *       6 s of silence. An event may be outdated, so it is only a hint. The node also rereads all
- *       keys every 60 s, an interval that grows to 21 minutes for 1,000 nodes.
+ *       6 s of silence. If etcd does not report progress that often, it does so only when a read
+ *       shows a missed change. An event may be outdated, so it is only a hint. The node also
+ *       rereads all keys every 60 s, an interval that grows to 21 minutes for 1,000 nodes.
  *   E8  The placer is the node that has created the key `placer`, under a lease of 10 s. Two
  *       placers would do no harm, because every move takes effect only through a swap.
  *   E9  A node uses the members that etcd lists in addition to cluster.etcd, and checks each every

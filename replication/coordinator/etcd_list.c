@@ -155,8 +155,8 @@ static bool read_take(struct etcd_request *request, const struct etcd_reply *rep
 	bool fine;
 
 	arena_init(&a);
-	fine = etcd_take_range(reply, &a, &rows) == OK && rows.count <= 1 && !rows.more &&
-	       etcd_answered(e, &rows.header, floor) &&
+	fine = etcd_take_range(reply, &a, &rows) == OK && rows.count <= 1 &&
+	       (r->is_range || !rows.more) && etcd_answered(e, &rows.header, floor) &&
 	       (rows.count == 0 || etcd_row_take(e, &rows.rows[0], rows.header.revision));
 	if (fine) {
 		r->running = false;
@@ -166,17 +166,23 @@ static bool read_take(struct etcd_request *request, const struct etcd_reply *rep
 	return fine;
 }
 
-void etcd_read_start(struct etcd *e, struct etcd_read *r, struct buf *key)
+static void read_range(struct etcd *e, struct etcd_read *r, const struct etcd_range *range)
 {
 	assert(!r->running);
 	r->e = e;
 	r->running = true;
+	r->is_range = range->end.bytes > 0;
 	r->request.path = "/v3/kv/range";
 	r->request.take = read_take;
 	buf_reset(&r->request.body);
-	etcd_put_range(&r->request.body, &(struct etcd_range){ .key = buf_span(key) });
-	buf_free(key);
+	etcd_put_range(&r->request.body, range);
 	etcd_client_send(e->client, &r->request);
+}
+
+void etcd_read_start(struct etcd *e, struct etcd_read *r, struct buf *key)
+{
+	read_range(e, r, &(struct etcd_range){ .key = buf_span(key) });
+	buf_free(key);
 }
 
 void etcd_read_forget(struct etcd *e, struct etcd_read *r)
@@ -226,18 +232,46 @@ static void probed(struct etcd *e, struct etcd_read *r, const struct etcd_rows *
 	(void)rows;
 }
 
+static void probe(struct etcd *e,
+		  void (*got)(struct etcd *e, struct etcd_read *r, const struct etcd_rows *rows))
+{
+	if (e->probe.running)
+		return;
+	e->probe.got = got;
+	read_range(e, &e->probe, &(struct etcd_range){ .key = buf_span(&e->key_meta) });
+}
+
 /* Is it etcd, or was it that member? */
 static void on_broken(void *data, const char *why)
 {
-	struct etcd *e = data;
-	struct buf key = { 0 };
-
 	(void)why;
-	if (e->probe.running)
+	probe(data, probed);
+}
+
+static void got_newest_row(struct etcd *e, struct etcd_read *r, const struct etcd_rows *rows)
+{
+	uint64_t changed = rows->count == 0 ? 0 : rows->rows[0].mod_revision;
+
+	(void)r;
+	if (!etcd_watch_confirm(e->watch, changed, rows->header.revision))
+		etcd_watch_reopen(e->watch);
+}
+
+/* Finding the newest row makes etcd read all of them, so it is done only after a change. That may
+ * have been one of another user of this etcd. */
+static void got_revision(struct etcd *e, struct etcd_read *r, const struct etcd_rows *rows)
+{
+	if (etcd_watch_confirm(e->watch, rows->header.revision, rows->header.revision))
 		return;
-	e->probe.got = probed;
-	row_key_meta(&key, e->cluster);
-	etcd_read_start(e, &e->probe, &key);
+	r->got = got_newest_row;
+	read_range(e, r,
+		   &(struct etcd_range){ buf_span(&e->key_from), buf_span(&e->key_to), .limit = 1,
+					 .newest_first = true });
+}
+
+static void on_quiet(void *data)
+{
+	probe(data, got_revision);
 }
 
 void etcd_watch_open(struct etcd *e)
@@ -247,7 +281,7 @@ void etcd_watch_open(struct etcd *e)
 		.tls = e->options.tls,
 		.from = buf_span(&e->key_from),
 		.to = buf_span(&e->key_to),
-		.hooks = { e, on_news, on_compacted, on_broken },
+		.hooks = { e, on_news, on_compacted, on_broken, on_quiet },
 	};
 
 	e->watch = etcd_watch_new(e->loop, &o);

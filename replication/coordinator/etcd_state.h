@@ -32,6 +32,7 @@ struct etcd_read {
 	struct etcd_request request; /* first */
 	struct etcd *e;
 	bool running;
+	bool is_range;          /* it gets the first of several rows */
 	partition_id partition; /* of whoever reads it, as it likes */
 	/* The rows have been taken in. 0 or 1 of them. */
 	void (*got)(struct etcd *e, struct etcd_read *r, const struct etcd_rows *rows);

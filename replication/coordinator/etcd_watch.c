@@ -15,6 +15,12 @@ struct etcd_watch {
 	struct loop_timer *timer; /* of silence, or until the next try */
 	bool runs;
 	bool streaming;
+	enum {
+		STREAM_OPENING,
+		STREAM_OPEN,      /* etcd has confirmed it */
+		STREAM_REPORTING, /* it reports progress so often that silence means a failure */
+		STREAM_QUIET,     /* it has been silent without having reported progress */
+	} manner;
 	uint64_t next_revision; /* that has not been told */
 	unsigned endpoint;
 	unsigned failures; /* in a row, without anything told in between */
@@ -49,10 +55,33 @@ static void on_timer(void *data)
 {
 	struct etcd_watch *w = data;
 
-	if (w->streaming)
+	if (!w->streaming) {
+		if (w->runs)
+			stream_open(w);
+	} else if (w->manner == STREAM_OPENING || w->manner == STREAM_REPORTING) {
 		broken(w, "watch timed out");
-	else if (w->runs)
-		stream_open(w);
+	} else {
+		w->manner = STREAM_QUIET;
+		loop_timer_start(w->timer, ETCD_WATCH_SILENCE_MILLISECONDS, 0);
+		w->options.hooks.quiet(w->options.hooks.data);
+	}
+}
+
+bool etcd_watch_confirm(struct etcd_watch *w, uint64_t changed, uint64_t now)
+{
+	if (changed >= w->next_revision)
+		return false;
+	if (now >= w->next_revision)
+		w->next_revision = now + 1;
+	if (w->streaming && w->manner == STREAM_QUIET)
+		w->failures = 0;
+	return true;
+}
+
+void etcd_watch_reopen(struct etcd_watch *w)
+{
+	if (w->streaming)
+		broken(w, "watch has missed a change");
 }
 
 /* What `created` says about the revision is no promise that all before it was told. */
@@ -60,8 +89,12 @@ static void move_on(struct etcd_watch *w, const struct etcd_watch_news *n)
 {
 	uint64_t told = n->count == 0 ? n->header.revision : 0;
 
-	if (n->created)
+	if (n->created) {
+		w->manner = STREAM_OPEN;
 		return;
+	}
+	if (n->count == 0 && w->manner == STREAM_OPEN)
+		w->manner = STREAM_REPORTING;
 	for (size_t i = 0; i < n->count; i++)
 		if (n->events[i].row.mod_revision > told)
 			told = n->events[i].row.mod_revision;
@@ -145,6 +178,7 @@ static void stream_open(struct etcd_watch *w)
 	w->call.part = on_part;
 	w->call.ended = on_ended;
 	w->streaming = true;
+	w->manner = STREAM_OPENING;
 	loop_timer_start(w->timer, ETCD_WATCH_SILENCE_MILLISECONDS, 0);
 	etcd_wire_start(w->wire, &w->call);
 }

@@ -3,6 +3,9 @@
  * opened again at the next endpoint, from the last revision that was
  * told + 1. If that was compacted away, it says so and stops.
  *
+ * A stock etcd reports progress only every ten minutes, and its JSON gateway takes no requests on an
+ * open stream. The silence of such a stream proves nothing, so the owner checks it by a read.
+ *
  * Thread: the loop's. The hooks may start and stop it. */
 #ifndef REPLICATION_COORDINATOR_ETCD_WATCH_H
 #define REPLICATION_COORDINATOR_ETCD_WATCH_H
@@ -17,6 +20,7 @@ struct etcd_watch_hooks {
 	bool (*news)(void *data, const struct etcd_watch_news *n);
 	void (*compacted)(void *data);               /* it has stopped: list, and start it again */
 	void (*broken)(void *data, const char *why); /* it goes on at the next endpoint */
+	void (*quiet)(void *data); /* call etcd_watch_confirm(), or else etcd_watch_reopen() */
 };
 
 struct etcd_watch_options {
@@ -31,6 +35,11 @@ struct etcd_watch *etcd_watch_new(struct loop *l, const struct etcd_watch_option
 /* Tell what happened from `revision` on. Does nothing if it runs. */
 void etcd_watch_start(struct etcd_watch *w, uint64_t revision);
 void etcd_watch_stop(struct etcd_watch *w);
+/* Takes the result of a read: at revision `now`, no key has changed since revision `changed`.
+ * Returns false if the watch has not delivered that revision. */
+bool etcd_watch_confirm(struct etcd_watch *w, uint64_t changed, uint64_t now);
+/* Continues at the next endpoint. */
+void etcd_watch_reopen(struct etcd_watch *w);
 /* Accepts NULL, leaves NULL. */
 void etcd_watch_free(struct etcd_watch **w);
 

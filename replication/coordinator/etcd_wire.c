@@ -285,6 +285,10 @@ static void set_http(CURL *easy, const struct etcd_wire *w, const struct etcd_ca
 	curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
 	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)ETCD_CONNECT_MILLISECONDS);
 	curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)c->limit_ms);
+	/* A watch can be idle for minutes, in which a proxy or a NAT would forget it. */
+	curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, c->limit_ms == 0 ? 1L : 0L);
+	curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, 2L);
+	curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 1L);
 	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 }
 

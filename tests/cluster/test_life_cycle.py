@@ -12,7 +12,8 @@ import pytest
 
 from lib.imapc import Lit
 from lib.server import with_hooks
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
+from loads import STALL_LIMIT, Tally
 from pods import ETCD, TOKEN, Pods, private_network
 from tidemark import programs
 from tidemark.cluster.etcds import Etcds
@@ -52,6 +53,22 @@ def with_mail(pods, **options):
 def succeeds(done):
     assert done.returncode == 0, done.stderr
     return done.stdout
+
+
+@pytest.mark.slow
+def test_a_failover_on_a_stock_etcd(pods):
+    pods.partitions = 16
+    with_mail(pods)
+    let_time_pass(30, "the watches have been silent several times")
+    leader = pods.nodes(0)[pods.admin(0).checked("GET", "/cluster/owner/ann")["leader"]]
+    pod = int(leader["address"].removeprefix("mail-")[0])
+    tally = Tally(pods.imap((pod + 1) % 3))
+    tally.wait_for_more()
+    pods.kill(pod)
+    tally.wait_for_more()
+    tally.end()
+    print("longest stall %.2f s" % tally.longest)
+    assert tally.longest < STALL_LIMIT
 
 
 def test_founding_waits_for_etcd_and_for_every_peer(pods):

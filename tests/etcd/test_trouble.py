@@ -2,6 +2,7 @@
 cut and compacted; certificates."""
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -452,6 +453,32 @@ def test_silence_is_noticed(etcd, node, cluster, proxy):
     p.hold_answers = True
     a.ask("swap", 0, 2, 1, "2", what="swapped")
     b.wait("news", partition=0, version=2)
+
+
+def test_a_stock_etcd_keeps_its_watch_until_that_misses_a_change(make_etcd, node, cluster, proxy):
+    etcd = make_etcd(1, "--experimental-watch-progress-notify-interval", "10m")
+    p = proxy(etcd.port())
+    a = cluster(etcd)
+    b = node(etcd, node=2, urls=p.url + "," + etcd.url())
+    b.wait("listed")
+    a.ask("swap", 1, 2, 1, "2", what="swapped")
+    b.wait("news", partition=1, version=2)
+
+    def watches_opened():
+        metrics = subprocess.check_output(
+            ["curl", "-sS", "--noproxy", "*", "--cacert", "ca.pem", "--cert", "client.pem", "--key",
+             "client.key", etcd.url() + "/metrics"], cwd=etcd.folder, text=True)
+        return re.search(r'grpc_server_started_total\{grpc_method="Watch".* (\d+)', metrics)[1]
+    before = watches_opened()
+    etcd.ctl("put", "/another/user", "of this etcd")
+    let_time_pass(8, "the watches are silent for longer than their limit")
+    assert watches_opened() == before
+
+    # The check reads only the newest row, and the next list is due after a minute.
+    p.hold_answers = True
+    for partition in 0, 2:
+        a.ask("swap", partition, 2, 1, "2", what="swapped")
+    b.wait("news", limit=40, partition=0, version=2)
 
 
 def test_a_node_that_stood_still(etcd, node, cluster):
