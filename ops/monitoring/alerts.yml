@@ -385,8 +385,8 @@ groups:
           condition: A certificate for clients or for etcd expires in less than 14 days.
           description: >-
             When the certificate expires, mail clients will refuse to connect or, if it is an etcd
-            certificate, the node will lose its connection to etcd. Renew a mail certificate and
-            run `systemctl reload tidemarkd`. To renew an etcd certificate, run
+            certificate, the node will lose its connection to etcd. Replace the files of a mail
+            certificate, and the node loads them. To renew an etcd certificate, run
             `tidemark node restart`.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcertificateexpires
           procedure_url: file:///usr/share/doc/tidemark/docs/install.md#tls-certificates

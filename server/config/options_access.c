@@ -63,7 +63,7 @@ static const struct option rows[] = {
 	  .doc = "Server certificates (the leaf first, then its chain) and their private keys, in "
 		 "PEM. The certificate is selected by the name that the client asks for (SNI), "
 		 "else it is the first. Without any, a self-signed certificate is created in the "
-		 "data directory, for testing only." },
+		 "data directory, for testing only. Changed files are loaded within seconds." },
 	{ "tls.client-ca", OPTION_STRING, AT(tls.client_ca), .example = "/etc/tidemark/clients.pem",
 	  .reloadable = true,
 	  .doc = "CA certificates for client certificates, in PEM. If set, clients are asked for a "

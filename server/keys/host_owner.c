@@ -75,6 +75,34 @@ Tm__Outcome host_check_owner(struct domain_keys *k, const char *domain, const ch
 	return outcome;
 }
 
+static const char *mirrored_name(const Tm__DomainRow *d)
+{
+	return d->alias_of[0] != '\0' ? d->alias_of : d->name;
+}
+
+Tm__Outcome host_check_aliases(struct domain_keys *k, const char *domain, const char *name,
+			       struct arena *a)
+{
+	const Tm__DomainRow *own, *closest = NULL;
+	Tm__Outcome outcome = domain_keys_find(k, domain, a, &own);
+
+	if (outcome != TM__OUTCOME__DONE)
+		return outcome;
+	const char *above = name[0] == '*' ? name + strlen("*.") : name;
+
+	while ((outcome = domain_keys_find(k, above, a, &closest)) == TM__OUTCOME__NO_ACCOUNT) {
+		above = strchr(above, '.');
+		if (above == NULL)
+			return TM__OUTCOME__DOMAIN_REFUSES;
+		above++;
+	}
+	if (outcome != TM__OUTCOME__DONE)
+		return outcome;
+	return strcmp(mirrored_name(own), mirrored_name(closest)) == 0
+		       ? host_check_owner(k, closest->name, name, a)
+		       : TM__OUTCOME__DOMAIN_REFUSES;
+}
+
 Tm__Outcome host_check_reserved(struct domain_keys *k, const char *name, struct arena *a)
 {
 	const struct config *c = front_config(k->o.front);

@@ -10,6 +10,10 @@
  * hosted domain either. */
 Tm__Outcome host_check_owner(struct domain_keys *k, const char *domain, const char *name,
 			     struct arena *a);
+/* Passes a name that belongs to a domain with the same addresses: an alias of `domain`, its target,
+ * or another alias of that. */
+Tm__Outcome host_check_aliases(struct domain_keys *k, const char *domain, const char *name,
+			       struct arena *a);
 /* Refuses a name that matches one of the hoster's own host names. */
 Tm__Outcome host_check_reserved(struct domain_keys *k, const char *name, struct arena *a);
 

@@ -2,6 +2,7 @@
 
 #include "server/directory/domain_find.h"
 #include "server/net/tls_bundle.h"
+#include "server/net/tls_doubts.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 
@@ -197,6 +198,8 @@ static const char *take_bundle(const struct tls_bundle *b, struct arena *a, Tm__
 		return "the certificate is not valid yet";
 	if (!is_supported_key(b->key))
 		return "the key must be an ECDSA key, or an RSA key of at most 4096 bits";
+	if (!tls_key_suits_clients(b->leaf))
+		return TLS_UNSUITABLE_KEY;
 	if (!tls_bundle_is_strong(b))
 		return "a key or a signature of the certificate is too weak";
 	row->pem = bundle_pem(b, a);
@@ -214,4 +217,28 @@ const char *certificate_row_parse(const char *certificates, const char *key, str
 		mistake = take_bundle(&b, a, ret);
 	tls_bundle_free(&b);
 	return mistake;
+}
+
+const char *certificate_row_doubt(const Tm__CertificateRow *row)
+{
+	struct tls_bundle b;
+	const char *doubt = tls_bundle_parse(span_str(row->pem), span_str(row->pem), &b);
+
+	if (doubt == NULL)
+		doubt = tls_doubt_about(b.leaf, b.chain);
+	tls_bundle_free(&b);
+	return doubt;
+}
+
+bool certificate_row_hides_other_type(const Tm__CertificateRow *used,
+				      const Tm__CertificateRow *other)
+{
+	struct tls_bundle a, b = { 0 };
+	bool hides = tls_bundle_parse(span_str(used->pem), span_str(used->pem), &a) == NULL &&
+		     tls_bundle_parse(span_str(other->pem), span_str(other->pem), &b) == NULL &&
+		     tls_hides_other_type(a.leaf, b.leaf);
+
+	tls_bundle_free(&a);
+	tls_bundle_free(&b);
+	return hides;
 }

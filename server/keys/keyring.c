@@ -161,29 +161,48 @@ static gint compare_precedence(gconstpointer first, gconstpointer second)
 	return strcmp(a->names[0], b->names[0]);
 }
 
-/* A name that an earlier certificate covers, also by a wildcard, stays with that one. */
-static void add_host(GHashTable *hosts, const char *name, GBytes *pem)
+static bool is_in_domain(const char *name, const char *domain)
 {
-	const char *parent = strchr(name, '.');
+	return g_str_has_suffix(name, domain) &&
+	       (strlen(name) == strlen(domain) || name[strlen(name) - strlen(domain) - 1] == '.');
+}
 
-	if (!g_hash_table_contains(hosts, name) &&
-	    (parent == NULL || !g_hash_table_contains(hosts, parent)))
-		(void)g_hash_table_insert(hosts, g_strdup(name), g_bytes_ref(pem));
+/* A name that an earlier certificate covers, also by a wildcard, stays with that one. A name of a
+ * domain alias may have a new owner since, so there only the time of the upload counts. */
+static void add_hosts(GHashTable *chosen, struct keyring_entry *e, bool of_aliases)
+{
+	for (char **each = e->names; *each != NULL; each++) {
+		char *name = *each + (**each == '*');
+		const char *parent = strchr(name, '.');
+		const struct keyring_entry *rival = g_hash_table_lookup(chosen, name);
+
+		if (rival == NULL && parent != NULL)
+			rival = g_hash_table_lookup(chosen, parent);
+		if (is_in_domain(name, e->domain) != of_aliases &&
+		    (rival == NULL || (of_aliases && e->uploaded > rival->uploaded)))
+			(void)g_hash_table_insert(chosen, name, e);
+	}
 }
 
 GHashTable *keyring_hosts(const struct keyring *k)
 {
 	GHashTable *hosts = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
 						  (GDestroyNotify)g_bytes_unref);
+	GHashTable *chosen = g_hash_table_new(g_str_hash, g_str_equal);
 	GPtrArray *list = keyring_list(k, KEYRING_CERTIFICATES);
+	GHashTableIter all;
+	gpointer name, entry;
 
 	g_ptr_array_sort(list, compare_precedence);
-	for (guint i = 0; i < list->len; i++) {
-		const struct keyring_entry *e = list->pdata[i];
-
-		for (char **name = e->names; *name != NULL; name++)
-			add_host(hosts, *name + (**name == '*'), e->text);
-	}
+	for (guint i = 0; i < list->len; i++)
+		add_hosts(chosen, list->pdata[i], false);
+	for (guint i = 0; i < list->len; i++)
+		add_hosts(chosen, list->pdata[i], true);
+	g_hash_table_iter_init(&all, chosen);
+	while (g_hash_table_iter_next(&all, &name, &entry))
+		(void)g_hash_table_insert(hosts, g_strdup(name),
+					  g_bytes_ref(((struct keyring_entry *)entry)->text));
+	g_hash_table_unref(chosen);
 	g_ptr_array_unref(list);
 	return hosts;
 }

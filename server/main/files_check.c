@@ -2,6 +2,7 @@
 
 #include "server/main/encryption.h"
 #include "server/main/installation.h"
+#include "server/main/server_private.h"
 #include "server/main/server_users.h"
 #include "server/net/tls.h"
 #include "server/sieve/script_files.h"
@@ -56,6 +57,31 @@ static void check_pair(struct check *k, const char *const keys[static 2],
 		return;
 	(void)tls_check_key(&pair, &why);
 	tell_file(k, keys[1], c->key_at, &why, &odd);
+}
+
+struct doubts_check {
+	struct check *k;
+	const struct config_certificate *listed;
+};
+
+/* The other checks report the files that cannot be loaded. */
+static int check_doubts(void *data, const struct tls_config *files)
+{
+	const struct doubts_check *d = data;
+	struct buf why = { 0 }, odd = { 0 };
+	struct tls *t = NULL;
+	int rc = tls_create(files, &t, &why);
+
+	buf_free(&why);
+	for (size_t i = 0; rc == OK && i < files->count; i++) {
+		const char *doubt = tls_doubt_about_pair(t, i);
+
+		if (doubt != NULL)
+			buf_printf(&odd, "certificate %s: %s", files->pairs[i].cert_file, doubt);
+		tell_file(d->k, "tls.certificates", d->listed[i].certificate_at, &why, &odd);
+	}
+	tls_free(&t);
+	return rc;
 }
 
 static void check_clients(struct check *k, const struct config *c)
@@ -187,6 +213,9 @@ int files_check(const struct config *c, const char *name, struct buf *errors, st
 
 	for (size_t i = 0; i < c->tls.certificate_count; i++)
 		check_pair(&k, own, &c->tls.certificates[i]);
+	if (c->tls.certificate_count > 0)
+		(void)server_with_tls(c, check_doubts,
+				      &(struct doubts_check){ &k, c->tls.certificates });
 	check_clients(&k, c);
 	check_data(&k, c);
 	check_users(&k, c);

@@ -581,11 +581,25 @@ static int run_standby(const struct config *config, const sigset_t *signals)
 	return has_failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
+/* Returns the signal that ends the server. */
+static int serve_until_signal(struct server *s, const char *file, const sigset_t *signals)
+{
+	for (;;) {
+		int sig = sigtimedwait(signals, NULL, &(struct timespec){ .tv_sec = 1 });
+
+		if (sig < 0)
+			server_poll_certificates(s);
+		else if (sig == SIGHUP)
+			server_reload(s, file);
+		else
+			return sig;
+	}
+}
+
 static int run(struct config *config, const struct options *o)
 {
 	sigset_t signals = block_signals();
 	struct server *s = NULL;
-	int sig = 0;
 
 	log_set_level((enum log_level)config->log.level);
 	raise_file_limit();
@@ -605,9 +619,9 @@ static int run(struct config *config, const struct options *o)
 		rc = server_open(config, &o->server, &s);
 	if (rc == OK)
 		rc = server_start(s);
-	while (rc == OK && sigwait(&signals, &sig) == 0 && sig == SIGHUP)
-		server_reload(s, o->config);
 	if (rc == OK) {
+		int sig = serve_until_signal(s, o->config, &signals);
+
 		log_info("stopping", LOG_U64("signal", (uint64_t)sig));
 		server_leave(s);
 		rc = server_failed(s) ? ERR_IO : OK; /* whoever restarts us shall do it */

@@ -30,6 +30,9 @@ bool server_refused(const struct server *s);
 /* SIGHUP: certificates, the cluster's keys, log level, limits, authentication. Bad ones change
  * nothing. */
 void server_reload(struct server *s, const char *file);
+/* Loads the certificates if their files have changed before the previous call, and not since.
+ * Call it once a second. */
+void server_poll_certificates(struct server *s);
 /* What clients of load balancers need before the end: /serving says 503, and for proxy.drain-time
  * everything goes on as before. Another SIGTERM or SIGINT (blocked) ends the wait. Thread: main. */
 void server_leave(struct server *s);

@@ -59,6 +59,10 @@ struct server {
 	struct pusher **pushers;         /* likewise; one for each loop */
 	struct auth *auth;
 	struct tls *tls;
+	struct {
+		uint64_t tried, polled;     /* their stamps at the last load and the last poll */
+		unsigned polls_until_retry; /* 0: the last load has succeeded */
+	} tls_files;
 	struct tls_hosts *tls_hosts;
 	struct domain_keys *domain_keys;
 	uint8_t cluster_key[SEAL_KEY_BYTES]; /* the one that seals now, for session tickets */
@@ -122,11 +126,14 @@ void server_renew_admin(struct server *s, const struct config *now);
 /* ---- server_reload.c ---- */
 
 struct auth_options server_auth_options(const struct server *s, const struct config *c);
-/* Loads or replaces the certificates. Returns 0 or an error, which it has logged. */
-int server_load_tls(struct server *s, const struct config *c);
 /* Logs the values that are valid, but probably mistakes. */
 void server_log_doubts(const struct config *c);
 void server_free_reloaded(struct server *s);
+
+/* ---- server_certificates.c ---- */
+
+/* Loads or replaces the certificates. Returns 0 or an error, which it has logged. */
+int server_load_tls(struct server *s, const struct config *c);
 /* Call with the certificates of the configuration, or self-signed ones in the data directory. */
 int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
 		    void *data);

@@ -14,7 +14,6 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,61 +37,6 @@ struct auth_options server_auth_options(const struct server *s, const struct con
 	};
 
 	return o;
-}
-
-int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
-		    void *data)
-{
-	struct tls_config t = { .client_ca_file = c->tls.client_ca,
-				.client_crl_file = c->tls.client_crl,
-				.only_1_3 = c->tls.min_version == CONFIG_TLS_1_3 };
-	struct tls_pair own;
-	char cert[FILE_NAME_MAX_BYTES], key[FILE_NAME_MAX_BYTES];
-
-	if (c->tls.certificate_count == 0) {
-		const char *names[] = { "localhost", "127.0.0.1", "::1", c->hostname };
-
-		(void)snprintf(cert, sizeof(cert), "%s/self-signed.pem", c->data);
-		(void)snprintf(key, sizeof(key), "%s/self-signed.key", c->data);
-		int rc = tls_make_self_signed(cert, key, names, c->hostname == NULL ? 3 : 4);
-		if (rc != OK)
-			return rc;
-		own = (struct tls_pair){ cert, key };
-		t.pairs = &own;
-		t.count = 1;
-		return fn(data, &t);
-	}
-	struct tls_pair *pairs = mem_zalloc(c->tls.certificate_count, sizeof(*pairs));
-	for (size_t i = 0; i < c->tls.certificate_count; i++)
-		pairs[i] = (struct tls_pair){ c->tls.certificates[i].certificate,
-					      c->tls.certificates[i].key };
-	t.pairs = pairs;
-	t.count = c->tls.certificate_count;
-	int rc = fn(data, &t);
-	free(pairs);
-	return rc;
-}
-
-static int make_tls(void *data, const struct tls_config *files)
-{
-	struct server *s = data;
-	struct buf why = { 0 };
-	struct tls_config t = *files;
-
-	t.hosts = s->tls_hosts;
-	if (s->config.cluster.is_there)
-		t.cluster_key = span_of(s->cluster_key, sizeof(s->cluster_key));
-	int rc = s->tls == NULL ? tls_create(&t, &s->tls, &why) : tls_reload(s->tls, &t, &why);
-
-	if (rc != OK)
-		log_error("cannot load TLS certificates", LOG_SPAN("why", buf_span(&why)));
-	buf_free(&why);
-	return rc;
-}
-
-int server_load_tls(struct server *s, const struct config *c)
-{
-	return server_with_tls(c, make_tls, s);
 }
 
 void server_log_doubts(const struct config *c)

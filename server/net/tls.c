@@ -8,6 +8,7 @@
  *   TS2  writing to the BIO never blocks or fails, so a write is always done at once. */
 #include "server/net/tls.h"
 
+#include "server/net/tls_doubts.h"
 #include "server/net/tls_hosts.h"
 #include "server/net/tls_tickets.h"
 #include "storage/base/err.h"
@@ -311,19 +312,62 @@ int tls_create(const struct tls_config *config, struct tls **ret, struct buf *wh
 	return OK;
 }
 
+/* A server may have started with keys that clients reject, and must be able to renew those. */
+static int set_check_keys(struct tls *t, const struct tls_set *next,
+			  const struct tls_config *config, struct buf *why)
+{
+	struct tls_set *now = set_ref(t);
+	size_t allowed = 0;
+
+	for (size_t i = 0; i < now->count; i++)
+		allowed += !tls_key_suits_clients(SSL_CTX_get0_certificate(now->contexts[i]));
+	set_unref(now);
+	for (size_t i = 0; i < next->count; i++) {
+		if (tls_key_suits_clients(SSL_CTX_get0_certificate(next->contexts[i])) ||
+		    allowed-- > 0)
+			continue;
+		buf_printf(why, "certificate %s: " TLS_UNSUITABLE_KEY, config->pairs[i].cert_file);
+		return ERR_BAD_INPUT;
+	}
+	return OK;
+}
+
 int tls_reload(struct tls *t, const struct tls_config *config, struct buf *why)
 {
 	struct tls_set *set = NULL;
 	int rc = set_build(config, &set, why);
 
-	if (rc < 0)
+	if (rc == OK)
+		rc = set_check_keys(t, set, config, why);
+	if (rc < 0) {
+		set_unref(set);
 		return rc;
+	}
 	pthread_mutex_lock(&t->lock);
 	struct tls_set *old = t->set;
 	t->set = set;
 	pthread_mutex_unlock(&t->lock);
 	set_unref(old);
 	return OK;
+}
+
+const char *tls_doubt_about_pair(struct tls *t, size_t pair)
+{
+	struct tls_set *set = set_ref(t);
+	STACK_OF(X509) *chain = NULL;
+
+	assert(pair < set->count);
+	X509 *leaf = SSL_CTX_get0_certificate(set->contexts[pair]);
+
+	(void)SSL_CTX_get0_chain_certs(set->contexts[pair], &chain);
+	const char *doubt = tls_doubt_about(leaf, chain);
+
+	for (size_t i = 0; doubt == NULL && i < pair; i++)
+		if (tls_hides_other_type(SSL_CTX_get0_certificate(set->contexts[i]), leaf))
+			doubt = "an earlier certificate has the same name and another type of key; "
+				"only that one is used for the name";
+	set_unref(set);
+	return doubt;
 }
 
 /* ---- how long they are good ---- */

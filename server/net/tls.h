@@ -35,8 +35,11 @@ struct tls_config {
  * files are read here, never later. On 0 *ret owns it: tls_free(). Thread: any. */
 int tls_create(const struct tls_config *config, struct tls **ret, struct buf *why);
 /* The same, into a live `t`: new handshakes use the new certificates, running connections keep the
- * old ones; on error all stays as it was. Thread: any. */
+ * old ones; on error all stays as it was. It is also an error if a key that clients reject would
+ * replace one that they accept. Thread: any. */
 int tls_reload(struct tls *t, const struct tls_config *config, struct buf *why);
+/* Returns NULL, or a constant that describes why this pair of the configuration may not work. */
+const char *tls_doubt_about_pair(struct tls *t, size_t pair);
 /* Streams may outlive it. Accepts NULL, leaves NULL. */
 void tls_free(struct tls **t);
 

@@ -4,13 +4,15 @@ import os
 import subprocess
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
+from lib import domain_keys
 from lib.server import ROOT, binary, issue, make_certificates, openssl
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
-    """a.pem and a.key, b.key, and old.pem, which is a's and has expired."""
+    """a.pem and a.key, b.key, and old.pem, which is a's and has expired. b.pem has no chain."""
     d = tmp_path_factory.mktemp("check")
     make_certificates(str(d), client_names=("a", "b"))
     issue(str(d), "r")
@@ -27,6 +29,8 @@ def folder(tmp_path_factory):
             cwd=str(d))
     openssl("genrsa", "-out", "rsa.key", "2048", cwd=str(d))
     (d / "words.pem").write_text("hello\n")
+    for name in "a.pem", "old.pem":
+        (d / name).write_text((d / name).read_text() + (d / "ca.pem").read_text())
     return d
 
 
@@ -61,6 +65,31 @@ def test_certificates(folder, certificate, key, code, said):
                 % (certificate, key))
     prefix = "warning: " if code == 0 else ""
     assert got == (code, "%sc.yaml:%s\n" % (prefix, said) if said else "")
+
+
+def test_certificates_that_clients_may_reject_get_a_warning(folder):
+    def warnings(*names):
+        code, said = check(folder, "  certificates:\n" + "".join(
+            "    - {certificate: %s.pem, key: %s.key}\n" % (name, name) for name in names))
+        assert code == 0, said
+        return said
+
+    for name, host, key in (("ecdsa", "*.x.test", None),
+                            ("k1", "x.test", ec.generate_private_key(ec.SECP256K1())),
+                            ("p521", "x.test", ec.generate_private_key(ec.SECP521R1())),
+                            ("rsa2", "a.x.test", rsa.generate_private_key(65537, 2048))):
+        pair = domain_keys.certificate(host, key=key)
+        (folder / (name + ".pem")).write_text(pair["certificate"])
+        (folder / (name + ".key")).write_text(pair["key"])
+    assert "c.yaml:6:21: tls.certificates: certificate b.pem: the chain is missing" in warnings(
+        "a", "b")
+    assert "k1.pem: most clients reject" in warnings("k1")
+    assert "p521.pem: Chrome and Android reject" in warnings("p521")
+    assert "rsa2.pem: an earlier certificate has the same name" in warnings("ecdsa", "rsa2")
+    assert warnings("a", "rsa2") == ""
+    with open(folder / "ecdsa.pem", "a") as f:
+        f.write((folder / "rsa2.pem").read_text())
+    assert "only the first is used" in warnings("ecdsa")
 
 
 def test_certificates_of_clients(folder):

@@ -6,10 +6,11 @@ import itertools
 import json
 import os
 import subprocess
+import time
 
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from lib.domain_keys import (certificate, dkim_key, presented, presented_on, selectors,
                              signing_selector, upload)
@@ -18,7 +19,7 @@ from lib.managesievec import Sieve
 from lib.mtac import Lookup, add_domain, serve_mta, tidemark
 from lib.mtas import contents
 from lib.ports import free_ports
-from lib.server import ROOT, Admin
+from lib.server import ROOT, Admin, issue
 from lib.waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -113,6 +114,37 @@ def test_a_subdomain_that_is_added_later_takes_over_its_names(s, domain):
     wait_until(lambda: presented(s.ports["imaps"], host) == pem)
 
 
+def test_the_operator_uploads_one_certificate_for_a_domain_and_its_aliases(s, domain):
+    alias, sibling, page = "a" + domain, "b" + domain, "/domains/%s/certificates"
+    add_domain(s.admin, alias, alias_of=domain)
+    add_domain(s.admin, sibling, alias_of=domain)
+    add_domain(s.admin, "shop." + alias)
+    for admin, name in ((customer(s, domain), alias), (s.admin, "mail.shop." + alias),
+                        (s.admin, "*." + alias), (s.admin, "c" + domain)):
+        assert admin.request("POST", page % domain, certificate(domain, name))[0] == 403, name
+
+    # The latest upload wins, whichever domain stores it and has the longer name.
+    hosts = ["mail." + name for name in (domain, alias, sibling)]
+    for owner, names in (alias, hosts[1:2]), (domain, hosts), (sibling, hosts), (alias, hosts[1:2]):
+        pem, second = upload(s.admin, owner, *names), int(time.time())
+        wait_until(lambda: {presented(s.ports["imaps"], host) for host in names} == {pem})
+        wait_until(lambda: int(time.time()) > second)
+
+
+def test_an_upload_warns_of_a_missing_chain_and_of_another_type_of_key(s, domain):
+    issue(s.folder, domain, "subjectAltName=DNS:" + domain)
+    done = tidemark("domain", "upload-certificate", "--certificate", s.path(domain + ".pem"),
+                    "--key", s.path(domain + ".key"), "--admin", s.at)
+    assert done.returncode == 0 and "warning: the chain is missing" in done.stderr
+    page = "/domains/%s/certificates" % domain
+    assert "warnings" not in s.admin.checked("POST", page, {
+        "certificate": contents(s.path(domain + ".pem")) + contents(s.path("ca.pem")),
+        "key": contents(s.path(domain + ".key"))})
+    warning, = s.admin.checked("POST", page, certificate(
+        "mail." + domain, domain, key=rsa.generate_private_key(65537, 2048)))["warnings"]
+    assert "both RSA and ECDSA" in warning
+
+
 def test_unusable_certificates_are_rejected(s, domain):
     good = certificate(domain)
     for body, complaint in (
@@ -120,6 +152,7 @@ def test_unusable_certificates_are_rejected(s, domain):
             (certificate(domain, days=(-9, -2)), "expired"),
             (certificate(domain, days=(2, 9)), "not valid yet"),
             (certificate(domain, key=rsa.generate_private_key(65537, 1024)), "too weak"),
+            (certificate(domain, key=ec.generate_private_key(ec.SECP256K1())), "clients reject"),
             (certificate(), "no host name"), (certificate("m*." + domain), "not a host name"),
             (certificate(domain + "\0.evil.example"), "not a host name"),
             (certificate(domain, x509.IPAddress(ipaddress.ip_address("::1"))), "not a host name"),

@@ -156,7 +156,7 @@ def furnish_domain(shop):
     shop.ask("POST", "/tokens", {"name": "panel", "rights": "domain:" + SHOP})
     for step in "rotate", "rotate", "activate", "rotate":
         domain_keys.selectors(shop.server.admin, SHOP, step)
-    domain_keys.upload(shop.server.admin, SHOP, "mail." + SHOP)
+    domain_keys.upload(shop.server.admin, SHOP, "mail." + SHOP, "mail.mirror.example")
     shop.ask("POST", DOMAIN + "/suspend", {"mail": "defer"})
     wait_until(lambda: not shop.ask("GET", DOMAIN)["busy"])
 

@@ -227,7 +227,8 @@ static const struct operation operations[] = {
 	  .extra_body_bytes = 8192,
 	  .summary =
 		  "Upload a TLS certificate with its chain, and its private key, in PEM. It "
-		  "replaces one with the same first name. All its names must belong to the domain.",
+		  "replaces one with the same first name. All its names must belong to the domain. "
+		  "The operator may also include names of its domain aliases.",
 	  .audit = "uploaded a certificate for {domain}", .body = "certificate*:string key*:string",
 	  .answer = "Certificate", .faults = "404 409 503" },
 	{ "DELETE", "/domains/{domain}/certificates/{host...}", certificates_delete,

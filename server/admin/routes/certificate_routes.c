@@ -46,6 +46,42 @@ static Tm__Outcome list_certificates(struct key_request *q)
 	return outcome;
 }
 
+/* Finds an earlier upload with another type of key by its first name. A failed read costs only the
+ * warning. */
+static bool supersedes_other_type(struct key_request *q, const Tm__CertificateRow *c)
+{
+	for (size_t i = 0; i < MIN(c->n_names, CUSTOMER_MAX_NAMES); i++) {
+		Tm__DirectoryRow *row;
+
+		if (directory_client_row(q->keys->client, domain_home(q->arena, q->domain),
+					 certificate_row_key(q->arena, q->domain, c->names[i]),
+					 q->arena, &row) != TM__OUTCOME__DONE)
+			return false;
+		if (row->certificate != NULL &&
+		    certificate_row_hides_other_type(c, row->certificate))
+			return true;
+	}
+	return false;
+}
+
+static json_t *upload_json(const Tm__CertificateRow *c, bool supersedes)
+{
+	json_t *answer = certificate_json(c), *warnings = json_array();
+	const char *doubt = certificate_row_doubt(c);
+
+	if (doubt != NULL)
+		(void)json_array_append_new(warnings, json_string(doubt));
+	if (supersedes)
+		(void)json_array_append_new(
+			warnings,
+			json_string("it supersedes a certificate with another type of key, "
+				    "because a name cannot have both RSA and ECDSA"));
+	if (json_array_size(warnings) > 0)
+		(void)json_object_set(answer, "warnings", warnings);
+	json_decref(warnings);
+	return answer;
+}
+
 /* Stores the certificate under `name`, or deletes that if `certificate` is NULL. */
 static Tm__Outcome change_certificate(struct key_request *q, const char *name,
 				      Tm__CertificateRow *certificate)
@@ -63,6 +99,8 @@ static Tm__Outcome change_certificate(struct key_request *q, const char *name,
 		return outcome;
 	if (certificate == NULL && row->certificate == NULL)
 		return key_request_refuse(q, HTTP_NOT_FOUND, "no such certificate");
+	bool supersedes = certificate != NULL && supersedes_other_type(q, certificate);
+
 	row->certificate = certificate;
 	change.expected = row->version;
 	change.row = certificate == NULL ? NULL : row;
@@ -73,7 +111,7 @@ static Tm__Outcome change_certificate(struct key_request *q, const char *name,
 					  "the domain has reached its limit of %d certificates",
 					  CUSTOMER_MAX_CERTIFICATES);
 	if (outcome == TM__OUTCOME__DONE && certificate != NULL)
-		return key_request_answer(q, certificate_json(certificate));
+		return key_request_answer(q, upload_json(certificate, supersedes));
 	if (outcome == TM__OUTCOME__DONE)
 		pending_no_content(q->pending);
 	return outcome;
@@ -99,6 +137,8 @@ static Tm__Outcome upload_certificate(struct key_request *q)
 	for (size_t i = 0; i < c.n_names; i++) {
 		Tm__Outcome outcome = host_check_owner(q->keys, q->domain, c.names[i], q->arena);
 
+		if (outcome == TM__OUTCOME__DOMAIN_REFUSES && is_operator)
+			outcome = host_check_aliases(q->keys, q->domain, c.names[i], q->arena);
 		if (outcome == TM__OUTCOME__DONE && !is_operator)
 			outcome = host_check_reserved(q->keys, c.names[i], q->arena);
 		if (outcome == TM__OUTCOME__DOMAIN_REFUSES)

@@ -514,8 +514,10 @@ static const struct named {
 	  "name*:string type*:MX|TXT|SRV|CNAME value*:string" },
 	{ "DkimKey", "Only the active key signs. The records of all listed keys belong in the DNS.",
 	  "selector*:string state*:active|next|retired created*:time record*:DnsRecord" },
-	{ "Certificate", "A TLS certificate of a domain. `name` is the first of its host names.",
-	  "name*:string names*:[string] expires*:time uploaded*:time" },
+	{ "Certificate",
+	  "A TLS certificate of a domain. `name` is the first of its host names. Only an upload "
+	  "returns `warnings`.",
+	  "name*:string names*:[string] expires*:time uploaded*:time warnings:[string]" },
 	{ "Problem",
 	  "`check` is a machine-readable code. `impact` describes what users notice. `advice` has "
 	  "one command or instruction per line. A warning will become a problem within days. "

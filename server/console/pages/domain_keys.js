@@ -4,7 +4,7 @@ import { h, sentence } from './dom.js';
 import { date, now } from './format.js';
 import { ask, confirm, field } from './forms.js';
 import { changed } from './router.js';
-import { badge, button, card, deferred, rowButton, table } from './widgets.js';
+import { badge, button, card, deferred, rowButton, table, toast } from './widgets.js';
 
 const EXPIRY_WARNING_SECONDS = 14 * 86400;
 const KEY_STATES = {
@@ -86,18 +86,21 @@ const pemField = (name, label, file) =>
     hint: `Paste the text in PEM format, such as ${file}.`,
   });
 
-const upload = base =>
-  changed(
+async function upload(base) {
+  let warnings;
+  await changed(
     ask('Upload a certificate', {
       content: [
         pemField('certificate', 'Certificate and chain', "certbot's fullchain.pem"),
         pemField('key', 'Private key', "certbot's privkey.pem"),
       ],
       submitLabel: 'Upload',
-      submit: body => post(base, body),
+      submit: async body => ({ warnings } = await post(base, body)),
     }),
     'The certificate was uploaded.',
   );
+  if (warnings) toast(`The certificate was uploaded, but ${warnings.join(', and ')}.`, 'bad');
+}
 
 const deleteCertificate = (base, { name }) =>
   changed(

@@ -80,9 +80,9 @@ def restore_domain_aliases(r: Recreation, name: str) -> None:
 
 
 def finish(r: Recreation, name: str) -> None:
-    restore_keys(r, name)
     restore_outsiders(r, name)
     restore_domain_aliases(r, name)
+    restore_keys(r, name)  # A certificate may have names of the domain aliases.
     if limits := sending_limits(r.saved.rows.get("sent/" + name, {}).get("send_counter", "")):
         r.admin.ask("PUT", domain_page(name, "/sending"), limits)
     for token, row in r.saved.below("token/", "token"):

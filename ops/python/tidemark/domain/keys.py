@@ -7,7 +7,7 @@ import time
 
 from tidemark.admin import Admin, Json, Refused, path_part
 from tidemark.domain.verbs import Command
-from tidemark.messages import Trouble, Usage, print_json
+from tidemark.messages import Trouble, Usage, print_json, say
 from tidemark.mta.dns import zone_lines
 from tidemark.terminal import Terminal
 from tidemark.text_files import read_text
@@ -81,8 +81,10 @@ def upload_certificate(c: Command) -> None:
             "key": pem_blocks(c.given.key, "PRIVATE KEY")}
     name = c.name or domain_of_certificate(c.admin, body["certificate"])
     if name:
-        c.output(c.admin.ask("POST", "/domains/%s/certificates" % path_part(name), body),
-                 certificate_lines)
+        answer = c.admin.ask("POST", "/domains/%s/certificates" % path_part(name), body)
+        for warning in answer.get("warnings", []):
+            say("warning: " + warning)
+        c.output(answer, certificate_lines)
     elif c.given.if_hosted:
         print_json({"done": "skipped"})
     else:
