@@ -38,7 +38,7 @@ class Machine:
         (folder / "offsite.env").write_text(
             "# ours\n" + "".join('%s="%s"\n' % pair for pair in self.variables.items()))
         if repository is None:
-            self.restic("init")
+            assert self.offsite("init") == {"done": "created"}
 
     def install(self):
         """Replaces the server by an empty one, and loses its backups."""

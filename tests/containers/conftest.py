@@ -7,7 +7,7 @@ import pytest
 
 from engine import HOME, Engine
 from lib import machines
-from projects import Internet
+from projects import Internet, Project
 
 
 @pytest.fixture(scope="session")
@@ -37,6 +37,11 @@ def internet(engine_with_images):
 def engine(engine_with_images, internet):
     yield engine_with_images
     engine_with_images.clear()
+
+
+@pytest.fixture
+def one(engine, internet, tmp_path):
+    return Project(engine, internet, tmp_path, "one-node")
 
 
 @pytest.fixture(scope="session")

@@ -85,8 +85,9 @@ class Engine:
         self.import_base()
         (HOME / "ccache").mkdir(exist_ok=True)
         options = "--network=host --volume=%s/ccache:/root/.cache/ccache" % HOME
-        for project in "three-nodes", "one-node":
-            r = self.run("podman-compose", "--podman-build-args=" + options, "build",
+        for project, more in ("three-nodes", []), ("one-node", ["-f", "../certbot.yaml"]):
+            r = self.run("podman-compose", "-f", "compose.yaml", *more,
+                         "--podman-build-args=" + options, "build",
                          cwd=ROOT + "/ops/containers/" + project, online=True)
             # podman-compose 1.0 succeeds even if a build fails.
             assert "\nError: " not in r.stderr, r.stdout[-3000:] + r.stderr[-3000:]

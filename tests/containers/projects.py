@@ -27,6 +27,7 @@ ONLINE_MODULES = ("asn", "fuzzy_check", "mid", "mime_types", "multimap", "phishi
 RSPAMD_OPTIONS = """
 disable_monitoring = true;
 disable_hyperscan = true;
+enable_test_patterns = true;
 filters = "dkim";
 url_tld = "/etc/rspamd/override.d/suffixes";
 """
@@ -93,7 +94,7 @@ class Project:
         self.folder = root / "ops/containers" / name
         self.subjects = []
         shutil.copytree(ROOT + "/ops/containers", self.folder.parent,
-                        ignore=shutil.ignore_patterns(".env"))
+                        ignore=shutil.ignore_patterns(".env", "compose.override.yaml"))
         self.services = list(yaml.safe_load((self.folder / "compose.yaml").read_text())["services"])
         self.nodes = [s for s in self.services if s.startswith("mail")]
         self.set(POSTFIX_SETTINGS="relayhost=[%s]:%d" % (HOST, internet.sink.port))
@@ -103,9 +104,15 @@ class Project:
         (rspamd / "suffixes").write_text("example\norg\n")
         for module in ONLINE_MODULES:
             (rspamd / (module + ".conf")).write_text("enabled = false;\n")
-        (self.folder / "compose.override.yaml").write_text(yaml.dump({"services": {
-            s: {"volumes": ["%s:/etc/rspamd/override.d:ro" % rspamd]}
-            for s in self.services if s.startswith("mta")}}))
+        self.mounts = {}
+        for service in self.services:
+            if service.startswith("mta"):
+                self.mount(service, "%s:/etc/rspamd/override.d:ro" % rspamd)
+
+    def mount(self, service, volume):
+        """podman-compose reads this file in addition to the operator's compose.override.yaml."""
+        self.mounts[service] = {"volumes": [volume]}
+        (self.folder / "compose.override.yml").write_text(yaml.dump({"services": self.mounts}))
 
     def set(self, **variables):
         with open(self.folder / ".env", "a") as f:
@@ -119,6 +126,9 @@ class Project:
 
     def inspect(self, service, template):
         return self.engine.podman("inspect", "--format", template, self.container(service))
+
+    def log(self, service):
+        return self.shell("podman logs %s 2>&1" % self.container(service))
 
     def ip(self, service):
         return self.inspect(service, "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}")
@@ -144,6 +154,11 @@ class Project:
         """The containers stay down."""
         self.engine.podman("rm", "--force", "--time", "0", *map(self.container, services))
 
+    def back_up(self):
+        """A scheduled backup may be running."""
+        eventually(lambda: self.execute(self.nodes[0], "tidemark backup",
+                                        check=False).returncode == 0)
+
     def add_ann(self):
         self.tidemark("domain add " + DOMAIN)
         self.tidemark("account add " + ANN, stdin=PASSWORD + "\n")
@@ -153,10 +168,10 @@ class Project:
         for node in self.nodes:
             eventually(lambda: DOMAIN in self.execute(node, "ls $TIDEMARKD_MTA_KEYS").stdout)
 
-    def find(self, subject, node=0):
+    def find(self, subject, node=0, folder="INBOX"):
         with imaplib.IMAP4_SSL(address_of(node), ssl_context=insecure_tls(), timeout=120) as c:
             c.login(ANN, PASSWORD)
-            c.select()
+            c.select(folder)
             return [types.SimpleNamespace(data=c.fetch(number, "BODY[]")[1][0][1])
                     for number in c.search(None, "SUBJECT", subject)[1][0].split()]
 

@@ -24,11 +24,6 @@ ENV TIDEMARK_PROTOCOL=9
 
 
 @pytest.fixture
-def one(engine, internet, tmp_path):
-    return Project(engine, internet, tmp_path, "one-node")
-
-
-@pytest.fixture
 def three(engine, internet, tmp_path):
     return Project(engine, internet, tmp_path, "three-nodes")
 
@@ -133,7 +128,7 @@ def test_one_node_survives_an_upgrade_kills_and_the_loss_of_its_volume(one):
     eventually(lambda: one.inspect("mta", "{{.RestartCount}}") != "0")
     one.wait_healthy("mta")
 
-    one.tidemark("backup")
+    one.back_up()
     one.kill("mail")
     one.engine.podman("volume", "rm", "one-node_data")
     assert "records an installation" in one.shell(
@@ -185,13 +180,12 @@ def test_three_nodes_survive_a_kill_and_emptied_volumes(three):
     # An empty etcd member starts while the others are silent.
     three.shell("podman-compose down; podman volume rm three-nodes_etcd-0")
     three.shell("podman-compose up -d etcd-0")
-    eventually(lambda: "waiting for a quorum" in three.shell("podman logs %s 2>&1" %
-                                                             three.container("etcd-0")))
+    eventually(lambda: "waiting for a quorum" in three.log("etcd-0"))
     three.up()
     three.receive()
     three.check_mailbox()
 
-    three.tidemark("backup")
+    three.back_up()
     three.kill(*three.services)
     three.shell("podman volume rm three-nodes_{etcd,data}-{0,1,2}")
     three.shell(from_manual("--found-cluster"))
@@ -236,11 +230,12 @@ def test_three_nodes_are_upgraded_one_by_one(three):
 
 @pytest.mark.parametrize("name", ["one-node", "three-nodes"])
 def test_docker_compose_accepts_the_file_and_finds_only_public_ports(tools, name):
-    r = subprocess.run([tools / "docker-compose", "config", "--format", "json"], text=True,
+    r = subprocess.run([tools / "docker-compose", "-f", "compose.yaml", "-f", "../certbot.yaml",
+                        "config", "--format", "json"], text=True,
                        cwd=ROOT + "/ops/containers/" + name, capture_output=True)
     assert (r.returncode, r.stderr) == (0, "")
     services = json.loads(r.stdout)["services"].values()
     ports = [port for service in services for port in service.get("ports", [])]
     assert {port["target"] for port in ports} - {1443} == {
-        25, 143, 443, 465, 587, 993, 4190, 7149, 8443}
+        25, 80, 143, 443, 465, 587, 993, 4190, 7149, 8443}
     assert [port["host_ip"] for port in ports if port["target"] == 1443] == ["127.0.0.1"]

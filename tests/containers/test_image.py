@@ -32,7 +32,7 @@ def test_the_health_check_fails_without_a_server(engine):
     assert not engine.is_healthy("idle")
 
 
-@pytest.mark.parametrize("image", ["tidemark", "tidemark-mta"])
+@pytest.mark.parametrize("image", ["tidemark", "tidemark-mta", "tidemark-certbot"])
 def test_an_image_contains_no_secret(engine, image):
     assert engine.podman("run", "--rm", "--user", "0", "localhost/" + image, "sh", "-c",
                          "grep -rl 'BEGIN.*PRIVATE KEY' /etc /var; find /etc -name *.secret") == ""

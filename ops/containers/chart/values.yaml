@@ -6,16 +6,18 @@ hostname: ""
 # Required: a Secret with the entries cluster.key and admin-token.
 secret: ""
 # A Secret of the type kubernetes.io/tls. Without it, each node has a self-signed certificate.
+# The nodes notice a renewal without a restart.
 tlsSecret: ""
 
 etcd:
-  # Required: the client URLs.
+  # Required: the client URLs of etcd 3.4 or later.
   urls: []
   # Set either a Secret with ca.crt, tls.crt and tls.key, or plainHttp.
   tlsSecret: ""
   plainHttp: false
 
-# At least 3. Before you lower it, drain and remove the last node.
+# At least 3. Before you lower it, drain and remove the last node. Afterward, delete its volume
+# claim, because a removed node's volume refuses to start.
 replicas: 3
 # No two pods run on machines that have the same value of this label.
 topologyKey: kubernetes.io/hostname

@@ -1,4 +1,8 @@
 # A standalone node with Postfix and rspamd. Set the variables in .env; see docs/containers.md.
+x-logging: &logging
+  driver: json-file
+  options: {max-size: 20m, max-file: "5"}
+
 services:
   mail:
     build:
@@ -13,6 +17,7 @@ services:
     cap_drop: [ALL]
     security_opt: [no-new-privileges]
     restart: unless-stopped
+    logging: *logging
     tmpfs: [/tmp]
     sysctls: [net.ipv4.ip_unprivileged_port_start=0]
     stop_grace_period: 60s
@@ -24,6 +29,11 @@ services:
       TIDEMARKD_HOSTNAME: ${MAIL_HOSTNAME:-mail.localhost}
       TIDEMARKD_LMTP_POSTMASTER: ${POSTMASTER:-postmaster@localhost}
       TIDEMARKD_SENDING_RELAY: smtp://mta:10025
+      TIDEMARKD_RSPAMD_URL: http://mta:11334
+      TIDEMARKD_RSPAMD_PASSWORD_FILE: /var/spool/postfix/tidemark/rspamd.password
+      TIDEMARKD_ADMIN_SOCKET: /var/lib/tidemark-admin/socket
+      BACKUP_MINUTES: ${BACKUP_MINUTES:-60}
+      BACKUP_KEEP: ${BACKUP_KEEP:-all}
     ports:
       - "${ADDRESS:-0.0.0.0}:${IMAP_PORT:-143}:143"
       - "${ADDRESS:-0.0.0.0}:${IMAPS_PORT:-993}:993"
@@ -38,6 +48,7 @@ services:
       - backups:/var/backups/tidemark
       - secrets:/etc/tidemark/secrets
       - tls:/etc/tidemark/tls
+      - admin:/var/lib/tidemark-admin
 
   mta:
     build:
@@ -54,8 +65,9 @@ services:
       SRS_DOMAIN: ${SRS_DOMAIN:-none}
       POSTFIX_SETTINGS: ${POSTFIX_SETTINGS:-relayhost=}
     restart: unless-stopped
+    logging: *logging
     healthcheck:
-      test: curl -fsS --noproxy 127.0.0.1 http://127.0.0.1:11333/ping && ! /usr/lib/postfix/sbin/master -t
+      test: check-mta
       start_period: 10m
     ports:
       - "${ADDRESS:-0.0.0.0}:${SMTP_PORT:-25}:25"
@@ -75,3 +87,4 @@ volumes:
   backups:
   secrets:
   tls:
+  admin:

@@ -1,5 +1,9 @@
 # Three nodes, each with an etcd member, Postfix and rspamd. Set the variables in .env; see
 # docs/containers.md.
+x-logging: &logging
+  driver: json-file
+  options: {max-size: 20m, max-file: "5"}
+
 x-etcd: &etcd
   image: localhost/tidemark-etcd:${TAG:-latest}
   environment: {MEMBERS: etcd-0 etcd-1 etcd-2}
@@ -7,6 +11,7 @@ x-etcd: &etcd
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
   restart: unless-stopped
+  logging: *logging
   healthcheck: {test: etcdctl endpoint health}
   networks: [etcd]
 
@@ -18,6 +23,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
   restart: unless-stopped
+  logging: *logging
   tmpfs: [/tmp]
   sysctls: [net.ipv4.ip_unprivileged_port_start=0]
   stop_grace_period: 60s
@@ -35,6 +41,7 @@ x-options: &options
   TIDEMARKD_CLUSTER_ETCD: http://etcd-0:2379,http://etcd-1:2379,http://etcd-2:2379
   TIDEMARKD_CLUSTER_ETCD_PLAIN_HTTP: "true"
   TIDEMARKD_CLUSTER_SNAPSHOT_BANDWIDTH: auto
+  TIDEMARKD_RSPAMD_PASSWORD_FILE: /var/spool/postfix/tidemark/rspamd.password
 
 x-mta: &mta
   image: localhost/tidemark-mta:${TAG:-latest}
@@ -46,8 +53,9 @@ x-mta: &mta
     SRS_DOMAIN: ${SRS_DOMAIN:-none}
     POSTFIX_SETTINGS: ${POSTFIX_SETTINGS:-relayhost=}
   restart: unless-stopped
+  logging: *logging
   healthcheck:
-    test: curl -fsS --noproxy 127.0.0.1 http://127.0.0.1:11333/ping && ! /usr/lib/postfix/sbin/master -t
+    test: check-mta
     start_period: 10m
 
 services:
@@ -82,6 +90,10 @@ services:
     environment:
       <<: *options
       TIDEMARKD_SENDING_RELAY: smtp://mta-0:10025
+      TIDEMARKD_RSPAMD_URL: http://mta-0:11334
+      TIDEMARKD_ADMIN_SOCKET: /var/lib/tidemark-admin/socket
+      BACKUP_MINUTES: ${BACKUP_MINUTES:-60}
+      BACKUP_KEEP: ${BACKUP_KEEP:-all}
     ports:
       - "${ADDRESS_0:-127.0.0.1}:${IMAP_PORT:-143}:143"
       - "${ADDRESS_0:-127.0.0.1}:${IMAPS_PORT:-993}:993"
@@ -96,6 +108,7 @@ services:
       - backups:/var/backups/tidemark
       - secrets:/etc/tidemark/secrets
       - tls:/etc/tidemark/tls
+      - admin:/var/lib/tidemark-admin
 
   mail-1:
     <<: *node
@@ -103,6 +116,7 @@ services:
     environment:
       <<: *options
       TIDEMARKD_SENDING_RELAY: smtp://mta-1:10025
+      TIDEMARKD_RSPAMD_URL: http://mta-1:11334
     ports:
       - "${ADDRESS_1:-127.0.0.2}:${IMAP_PORT:-143}:143"
       - "${ADDRESS_1:-127.0.0.2}:${IMAPS_PORT:-993}:993"
@@ -123,6 +137,7 @@ services:
     environment:
       <<: *options
       TIDEMARKD_SENDING_RELAY: smtp://mta-2:10025
+      TIDEMARKD_RSPAMD_URL: http://mta-2:11334
     ports:
       - "${ADDRESS_2:-127.0.0.3}:${IMAP_PORT:-143}:143"
       - "${ADDRESS_2:-127.0.0.3}:${IMAPS_PORT:-993}:993"
@@ -203,3 +218,4 @@ volumes:
   backups:
   secrets:
   tls:
+  admin:

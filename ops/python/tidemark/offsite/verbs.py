@@ -105,6 +105,12 @@ def forget(restic: Restic, newest: str, is_forced: bool) -> int:
     return 0
 
 
+def run_init(given: Given) -> int:
+    Restic(given.env).run("init")
+    print_json({"done": "created"})
+    return 0
+
+
 def run_copy(given: Given) -> int:
     return copy(given.env, Vault(given.source), admin.Admin(given.admin),
                 retention_of(given.keep) or float("inf"))

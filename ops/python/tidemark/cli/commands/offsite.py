@@ -18,7 +18,10 @@ SERIES = """The last line on stdout is {"series":[{"cluster":..,"node":..,"snaps
     "first":..,"time":..,"bytes":..,"flaw":..,"snapshots":..,"legacy":..},..]}."""
 COMMAND = Command(
     "copy the backups to another site with restic, and fetch them from there",
-    (Verb("copy", "copy the backups into a new snapshot", "offsite.verbs:run_copy",
+    (Verb("init", "create the repository", "offsite.verbs:run_init",
+          "It fails, and changes nothing, if the repository exists.",
+          json='The last line on stdout is {"done":"created"}.'),
+     Verb("copy", "copy the backups into a new snapshot", "offsite.verbs:run_copy",
           """Copies the backup directory into a new snapshot, which is tagged with the cluster
           and the node. If that reads back intact and has a complete and recent backup of this
           node, it deletes the older snapshots that the same node made of the same directory;
