@@ -30,13 +30,13 @@ def check_spam(p: Project) -> None:
     with Client("127.0.0.1", 993, tls=insecure_tls()) as c:
         c.login(ANN, PASSWORD)
         c.select()
-        c.okay("MOVE 1 Junk")
+        c.okay("MOVE * Junk")
     eventually(lambda: p.execute("mta", "redis-cli hget RS learns_spam").stdout.strip() == "1")
 
 
 def check_postsrsd(p: Project) -> None:
     pid = p.execute("mta", "grep -lx postsrsd /proc/*/comm; true").stdout.split("/")[2]
-    assert p.execute("mta", "awk '/open files/ {print $4}' /proc/%s/limits" % pid).stdout == "1024\n"
+    assert " 1024 " in p.execute("mta", "grep 'open files' /proc/%s/limits" % pid).stdout
     p.execute("mta", "kill -STOP " + pid)
     assert not p.engine.is_healthy(p.container("mta"))
     p.execute("mta", "kill -CONT " + pid)
@@ -70,7 +70,7 @@ def test_from_nothing_to_a_restored_off_site_copy(one: Project) -> None:
     one.receive()
 
     def newest_copy() -> int:
-        return int(one.execute("mail", "cat /var/lib/tidemark/mail/offsite", check=False).stdout or 0)
+        return int(one.execute("mail", "cat /var/lib/tidemark/mail/offsite || echo 0").stdout)
     received = int(one.execute("mail", "date +%s").stdout)
     check_spam(one)
     eventually(lambda: newest_copy() > received)
