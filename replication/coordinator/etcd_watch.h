@@ -3,7 +3,7 @@
  * opened again at the next endpoint, from the last revision that was
  * told + 1. If that was compacted away, it says so and stops.
  *
- * A stock etcd reports progress only every ten minutes, and its JSON gateway takes no requests on an
+ * A stock etcd reports progress only every ten minutes, and its gateway takes no requests on an
  * open stream. The silence of such a stream proves nothing, so the owner checks it by a read.
  *
  * Thread: the loop's. The hooks may start and stop it. */
