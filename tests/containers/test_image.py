@@ -43,6 +43,9 @@ def test_the_defaults_are_those_of_node_init(tmp_path):
     generated.begin("/data")
     wanted = yaml.safe_load(generated.text())
     del wanted["data"], wanted["mta"], wanted["sending"]["relay"], wanted["limits"]["connections"]
+    for option in "check-from", "enforce-dmarc":
+        assert wanted["sending"].pop(option)
+        assert option.upper().replace("-", "_") + "=true" in from_manual(">>.env")
     with open(ROOT + "/ops/containers/options.env") as f:  # A new image must not change these.
         variables = f.read().splitlines()
     for option, value in wanted.pop("memory").items():
