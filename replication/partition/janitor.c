@@ -13,6 +13,7 @@
 #include "storage/change/upload_table.h"
 #include "storage/kv/room.h"
 #include "storage/state/gone_rows.h"
+#include "storage/state/receipt_rows.h"
 #include "storage/state/store.h"
 
 #include <assert.h>
@@ -43,7 +44,7 @@ struct search {
 	int64_t bodies_before, results_before, lasting_before; /* unix seconds */
 	int64_t uploads_before; /* JMAP uploads have a quota, and need not be deleted early */
 	int64_t history_before;
-	int64_t departures_before;
+	int64_t departures_before, receipts_before;
 	bool look_at_results;            /* and at histories */
 	bool is_early;                   /* since much waits */
 	struct janitor_erasure *erasure; /* NULL: the round is not part of one */
@@ -200,6 +201,13 @@ static int found_departures(void *data, account_id a, int64_t oldest)
 	return oldest == 0 || oldest >= s->departures_before ? OK : take_history(s, a);
 }
 
+static int found_receipts(void *data, account_id a, int64_t oldest)
+{
+	struct search *s = data;
+
+	return oldest >= s->receipts_before ? OK : take_history(s, a);
+}
+
 /* A large mailbox goes in slices. */
 static int cut_slices(struct search *s, struct store_snapshot *snapshot)
 {
@@ -241,6 +249,8 @@ static int look(struct search *s)
 		rc = store_histories(snapshot, s->partition, found_history, s);
 	if (rc == OK && s->look_at_results)
 		rc = store_departures(snapshot, s->partition, found_departures, s);
+	if (rc == OK && s->look_at_results)
+		rc = store_receipts(snapshot, s->partition, found_receipts, s);
 	arena_free(&a);
 	store_snapshot_close(&snapshot);
 	return rc;
@@ -531,6 +541,7 @@ static void begin(struct janitor *j, uint64_t now_ms)
 	s->lasting_before = now - DEDUP_LASTING_SECONDS;
 	s->history_before = history_before(p->owner->node, now);
 	s->departures_before = now - (DEPARTURES_DAYS + 1) * DAY_SECONDS;
+	s->receipts_before = now - (int64_t)(RECEIPT_DAYS + 1) * DAY_SECONDS;
 	s->erasure = janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
 	s->look_at_results = now_ms >= j->next_results_ms || s->erasure != NULL;
 	if (workpool_offer(p->owner->node->loaders, &s->job) != OK) {

@@ -15,6 +15,7 @@
 #include "storage/read/own_count.h"
 #include "storage/state/flag_scope.h"
 #include "storage/state/flusher.h"
+#include "storage/state/receipt_rows.h"
 #include "storage/state/store.h"
 
 #include <assert.h>
@@ -173,8 +174,11 @@ static int read_threads(struct load *l, struct store_snapshot *s)
 
 	l->threads = arena_zalloc(&l->arena, l->key_count * sizeof(*l->threads));
 	for (size_t i = 0; i < l->key_count; i++) {
-		rc = store_threadref(s, l->partition->id, (account_id){ l->keys[i].account },
-				     l->keys[i].hash, &l->threads[i].thread);
+		const struct thread_key *k = &l->keys[i];
+
+		rc = (k->is_receipt ? store_receipt : store_threadref)(
+			s, l->partition->id, (account_id){ k->account }, k->hash,
+			&l->threads[i].thread);
 		if (rc != OK && rc != ERR_NOT_FOUND)
 			return rc;
 		l->threads[i].found = rc == OK;
@@ -675,8 +679,8 @@ static enum thread_answer read_thread(void *data, struct thread_key k, uint64_t 
 {
 	const struct partition *p = data;
 
-	switch (store_threadref_in_memory(p->owner->node->db->store, p->id,
-					  (account_id){ k.account }, k.hash, thread)) {
+	switch ((k.is_receipt ? store_receipt_in_memory : store_threadref_in_memory)(
+		p->owner->node->db->store, p->id, (account_id){ k.account }, k.hash, thread)) {
 	case OK: return THREAD_KNOWN;
 	case ERR_NOT_FOUND: return THREAD_NONE;
 	default: return THREAD_UNKNOWN;

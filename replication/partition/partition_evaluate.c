@@ -128,6 +128,12 @@ static void evaluate_withdraw(struct batch *b, const Tm__Op *op, Tm__OpResult *r
 	batch_add_change(b, c);
 }
 
+static bool has_receipt(const Tm__Op *op)
+{
+	return op->what_case == TM__OP__WHAT_NOTE_RECEIPT ||
+	       (op->what_case == TM__OP__WHAT_APPEND && op->append->receipt != NULL);
+}
+
 static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_job *j)
 {
 	struct evaluation e = {
@@ -155,6 +161,7 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 		evaluate_withdraw(b, j->op, e.result);
 	} else if ((op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) ||
 		   (logins_op_has_scope(j->op) && !partition_may_store(p, FEATURE_LOGIN_SCOPES)) ||
+		   (has_receipt(j->op) && !partition_may_store(p, FEATURE_RECEIPTS)) ||
 		   (op_changes_standby_row(j->op) && !partition_may_store(p, FEATURE_STANDBY))) {
 		tm__op_result__init(e.result);
 		e.result->outcome = TM__OUTCOME__UNAVAILABLE;

@@ -136,6 +136,7 @@ void lmtp_reset(struct lmtp_session *s)
 	buf_free(&s->sender);
 	buf_free(&s->client_name);
 	buf_free(&s->client_address);
+	buf_free(&s->ident);
 	buf_free(&s->text);
 	s->in_mail = false;
 	s->utf8 = false;
@@ -210,6 +211,10 @@ static void run_xforward(struct lmtp_session *s, const struct lmtp_command *c)
 	if (c->client_name.at != NULL) {
 		buf_reset(&s->client_name);
 		lmtp_put_xtext(&s->client_name, c->client_name);
+	}
+	if (c->ident.at != NULL) {
+		buf_reset(&s->ident);
+		lmtp_put_xtext(&s->ident, c->ident);
 	}
 	if (c->client_address.at != NULL) {
 		buf_reset(&s->client_address);

@@ -10,6 +10,7 @@
 #include "server/auth/mail_name.h"
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
+#include "server/lmtp/lmtp_receipt.h"
 #include "server/lmtp/lmtp_store.h"
 #include "server/sieve/scripts.h"
 #include "storage/base/arena.h"
@@ -285,6 +286,7 @@ static void send_append(struct lmtp_delivery *d, struct lmtp_recipient *r)
 	r->append.fall_back_inbox = r->folder != NULL;
 	r->append.messages = &r->message;
 	r->append.n_messages = 1;
+	r->append.receipt = r->report.has_receipt ? &r->report.receipt : NULL;
 	r->call.op.account = r->account;
 	r->call.op.account_id = r->account_id.v;
 	r->call.op.what_case = TM__OP__WHAT_APPEND;
@@ -319,6 +321,18 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 	lmtp_filter_begin(&o);
 }
 
+static void on_found_in_full_account(void *data, bool is_known)
+{
+	on_filtered(data, is_known ? TM__OUTCOME__DONE : TM__OUTCOME__OVER_QUOTA, NULL);
+}
+
+static void find_in_full_account(struct lmtp_delivery *d, struct lmtp_recipient *r)
+{
+	lmtp_receipt_find(&(struct lmtp_receipt_query){ d->front, d->origin, &r->report,
+							front_command(d->front),
+							on_found_in_full_account, r });
+}
+
 static void send_ready_ones(struct lmtp_delivery *d)
 {
 	for (size_t i = d->answered; i < d->count && d->in_flight < LMTP_APPENDS_MAX; i++) {
@@ -327,9 +341,11 @@ static void send_ready_ones(struct lmtp_delivery *d)
 			continue;
 		r->state = RECIPIENT_SENT;
 		d->in_flight++;
-		if (d->filtering != NULL &&
-		    (d->filtering->global->count > 0 || r->own.text != NULL ||
-		     r->own.away != NULL || r->own.forwarding.count > 0))
+		if (r->part == NULL)
+			find_in_full_account(d, r);
+		else if (d->filtering != NULL &&
+			 (d->filtering->global->count > 0 || r->own.text != NULL ||
+			  r->own.away != NULL || r->own.forwarding.count > 0))
 			begin_filter(d, r);
 		else
 			send_append(d, r);
@@ -674,10 +690,24 @@ bool lmtp_delivery_is_too_big(const struct lmtp_delivery *d)
 	return d->too_big;
 }
 
+/* An account that was full at RCPT has no part. The first attempt may have filled it. */
+static void compute_receipts(struct lmtp_delivery *d)
+{
+	for (size_t i = 0; i < d->count; i++) {
+		struct lmtp_recipient *r = d->recipients[i];
+
+		lmtp_receipt_compute(d->origin->digest, r->folder, &r->report);
+		if (r->part == NULL)
+			r->state = RECIPIENT_READY;
+	}
+}
+
 void lmtp_delivery_finish(struct lmtp_delivery *d)
 {
 	assert(d->magic == DELIVERY_MAGIC && !d->finished);
 	d->finished = true;
+	if (d->origin->digest != NULL && !d->too_big)
+		compute_receipts(d);
 	loop_alarm_clear(loop_of(d), &d->stall);
 	for (size_t i = 0; i < d->part_count; i++)
 		if (d->parts[i].upload != NULL)

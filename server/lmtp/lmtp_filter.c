@@ -10,7 +10,9 @@
  *   LF1  a message that is neither discarded, rejected nor sent on is in a mailbox before
  *        done(DONE).
  *   LF2  what is to be sent is sent before anything is stored: if it can't be, the message comes
- *        again, and nothing of it is there yet. */
+ *        again, and nothing of it is there yet.
+ *   LF3  the retry of a complete delivery does nothing, whatever the scripts decide now. An Append
+ *        checks that itself, so only other answers need a query. */
 #include "server/lmtp/lmtp_filter.h"
 
 #include "server/auth/sender_rule.h"
@@ -22,6 +24,7 @@
 #include "server/lmtp/lmtp_notice.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "server/lmtp/lmtp_places.h"
+#include "server/lmtp/lmtp_receipt.h"
 #include "server/lmtp/lmtp_seen.h"
 #include "server/lmtp/lmtp_store.h"
 #include "server/sieve/account_memory.h"
@@ -522,7 +525,7 @@ static void withhold_mails(struct filter *f)
 	store_all(f);
 }
 
-static void claim(struct filter *f)
+static void carry_out_answer(struct filter *f)
 {
 	if (f->answer != NULL && f->answer->rejected) {
 		refuse(f);
@@ -534,6 +537,43 @@ static void claim(struct filter *f)
 	} else {
 		store_all(f);
 	}
+}
+
+static void on_receipt(void *data, bool is_known)
+{
+	struct filter *f = data;
+	struct front *front = f->o.front;
+	uint64_t outer = front_set_command(front, f->command_ms);
+
+	if (is_known)
+		end(f, TM__OUTCOME__DONE, NULL);
+	else
+		carry_out_answer(f);
+	(void)front_set_command(front, outer);
+}
+
+/* Returns true if a single Append to the recipient's account carries out the answer. */
+static bool only_stores_once(const struct filter *f)
+{
+	const Tm__SieveAnswer *a = f->answer;
+
+	if (a == NULL)
+		return true;
+	if (a->rejected || a->n_mails + a->n_marks > 0 || a->n_stores != 1)
+		return false;
+	const struct lmtp_place *p = lmtp_places_get(f->places, a->stores[0]->mailbox);
+
+	return p == NULL || p->account == NULL;
+}
+
+/* LF3 */
+static void claim(struct filter *f)
+{
+	if (f->o.report->has_receipt && !only_stores_once(f))
+		lmtp_receipt_find(&(struct lmtp_receipt_query){
+			f->o.front, f->o.origin, f->o.report, f->command_ms, on_receipt, f });
+	else
+		carry_out_answer(f);
 }
 
 static void on_told(void *data)

@@ -6,6 +6,7 @@
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "server/lmtp/lmtp_private.h"
+#include "server/lmtp/lmtp_receipt.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/printable.h"
@@ -212,7 +213,9 @@ static void begin_message(struct lmtp_session *s)
 		.filtering = lmtp_filtering_new(&lmtp_of(s)->filters, s->script_bytes > 0, &sender),
 		.origin = lmtp_origin_new(
 			caller_new("lmtp", s->dialog.conn, s->dialog.id, name.at, NULL),
-			buf_span(&s->sender)),
+			buf_span(&s->sender),
+			lmtp_digest_new(s->dialog.client.front, buf_span(&s->ident),
+					buf_span(&s->sender))),
 		.owner = { s, on_ready, on_answer, on_done },
 	};
 	s->delivery = lmtp_delivery_begin(&o);

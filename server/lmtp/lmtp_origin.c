@@ -3,6 +3,7 @@
 #include "replication/router/label.h"
 #include "server/dialog/caller.h"
 #include "server/front/history_note.h"
+#include "server/lmtp/lmtp_receipt.h"
 #include "storage/base/err.h"
 #include "storage/mail/date.h"
 
@@ -11,13 +12,15 @@
 
 enum { HEAD_MAX_BYTES = 8192 };
 
-struct lmtp_origin *lmtp_origin_new(Tm__Visitor *who, struct span sender)
+struct lmtp_origin *lmtp_origin_new(Tm__Visitor *who, struct span sender,
+				    struct lmtp_digest *digest)
 {
 	struct lmtp_origin *o = g_new0(struct lmtp_origin, 1);
 
 	o->who = who;
 	o->who->once = true;
 	o->sender = label_text(sender);
+	o->digest = digest;
 	return o;
 }
 
@@ -29,6 +32,7 @@ void lmtp_origin_free(struct lmtp_origin **o)
 	g_free((*o)->sender);
 	g_free((*o)->queue_id);
 	buf_free(&(*o)->head);
+	lmtp_digest_free(&(*o)->digest);
 	g_free(*o);
 	*o = NULL;
 }
@@ -38,6 +42,8 @@ void lmtp_origin_hear(struct lmtp_origin *o, struct span bytes)
 	size_t room = HEAD_MAX_BYTES - o->head.bytes;
 
 	o->bytes += bytes.bytes;
+	if (o->digest != NULL)
+		lmtp_digest_put(o->digest, bytes);
 	buf_put(&o->head, bytes.at, bytes.bytes < room ? bytes.bytes : room);
 }
 
@@ -129,15 +135,14 @@ void lmtp_origin_tell(struct lmtp_origin *o, const struct front *f, const Tm__Ap
 	}
 }
 
-void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const Tm__AppendMessage *m,
-		      struct lmtp_report *report, Tm__HistoryKind kind)
+Tm__Arrival *lmtp_origin_describe(struct lmtp_origin *o, const struct front *f,
+				  const Tm__AppendMessage *m, struct lmtp_report *report,
+				  struct arena *a)
 {
 	Tm__Arrival arrival, read;
 	Tm__AppendMessage none = TM__APPEND_MESSAGE__INIT;
 	struct label label = { 0 };
 
-	if (!router_remembers(front_router(f)))
-		return;
 	if (m == NULL || m->arrival == NULL) {
 		label_read(&label, buf_span(&o->head));
 		label_fill(&label, o->bytes, &read);
@@ -145,7 +150,22 @@ void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const Tm__AppendMe
 		m = &none;
 	}
 	lmtp_origin_tell(o, f, m, report, &arrival);
-	history_note_send(f, &(struct history_note){ report->account, report->account_id, kind,
-						     &arrival, o->who });
+	Tm__Arrival *copy = arena_copy_message(a, &arrival.base);
+
 	label_free(&label);
+	return copy;
+}
+
+void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const Tm__AppendMessage *m,
+		      struct lmtp_report *report, Tm__HistoryKind kind)
+{
+	struct arena a;
+
+	if (!router_remembers(front_router(f)))
+		return;
+	arena_init(&a);
+	history_note_send(f, &(struct history_note){ report->account, report->account_id, kind,
+						     lmtp_origin_describe(o, f, m, report, &a),
+						     o->who });
+	arena_free(&a);
 }

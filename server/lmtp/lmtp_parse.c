@@ -279,6 +279,8 @@ static void take_attribute(struct span word, struct lmtp_command *c)
 		c->client_name = value;
 	else if (span_is(key, "ADDR"))
 		c->client_address = value;
+	else if (span_is(key, "IDENT"))
+		c->ident = value;
 }
 
 static void parse_xforward(struct span args, struct lmtp_command *c)

@@ -55,7 +55,7 @@ struct lmtp_command {
 	uint64_t size; /* MAIL: SIZE=; BDAT: the bytes of the chunk */
 	bool last;     /* BDAT LAST */
 	/* XFORWARD, as they came; `at` is NULL: not said; empty: not known. */
-	struct span client_name, client_address;
+	struct span client_name, client_address, ident;
 };
 
 /* Understand a line. Never fails: see `fault`. */

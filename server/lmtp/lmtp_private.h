@@ -59,6 +59,7 @@ struct lmtp_session {
 
 	/* One transaction. */
 	struct buf client_name, client_address; /* who sent it there; empty: not known */
+	struct buf ident;                       /* the MTA's queue id; empty: not known */
 	bool in_mail;
 	bool utf8;
 	uint64_t size; /* of the message, as the client says; at least 1 */

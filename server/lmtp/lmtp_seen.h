@@ -19,6 +19,8 @@ struct lmtp_report {
 	uint64_t unsent;      /* bit i: the relay did not accept message i of the scripts */
 	Tm__MailAction *actions[HISTORY_ACTIONS_MAX];
 	size_t action_count;
+	bool has_receipt; /* lmtp_receipt.h */
+	Tm__Receipt receipt;
 };
 
 /* Records an action. `what` is a constant. If the report is full, the action replaces the last. */

@@ -3,13 +3,15 @@
  *	next() -> create() -> subscribe() -> send_text() -> append() -> next()
  *
  * create() and subscribe() only for a mailbox that does not exist yet, send_text() only for a
- * message that was changed. */
+ * message that was changed. After the last mailbox, note_receipt() records the delivery's receipt
+ * unless an Append to the recipient's account has. */
 #include "server/lmtp/lmtp_store.h"
 
 #include "replication/router/upload.h"
 #include "server/front/ask.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/lmtp/lmtp_origin.h"
+#include "server/lmtp/lmtp_receipt.h"
 #include "storage/base/arena.h"
 #include "storage/base/mem.h"
 #include "storage/base/special_use.h"
@@ -26,6 +28,7 @@ struct store {
 	size_t at;           /* of o.stores */
 	size_t done;         /* that are durable */
 	bool has_own_copy;   /* one of those is in the recipient's account */
+	bool is_recorded;    /* that account has the receipt of the whole delivery */
 	const char *account; /* whose the mailbox is */
 	char *name;          /* of it; in the arena */
 
@@ -36,6 +39,8 @@ struct store {
 	Tm__CreateMailbox create;
 	Tm__Subscribe subscribe;
 	Tm__Append append;
+	Tm__Receipt receipt;
+	Tm__NoteReceipt note;
 	Tm__AppendMessage message, *messages;
 	Tm__Arrival arrival;
 
@@ -57,6 +62,16 @@ static const Tm__SieveStore *now(const struct store *s)
 static bool is_others(const struct store *s)
 {
 	return s->account != s->o.account;
+}
+
+static bool is_last(const struct store *s)
+{
+	return s->at + 1 == s->o.count;
+}
+
+static bool wants_receipt(const struct store *s)
+{
+	return s->o.report != NULL && s->o.report->has_receipt;
 }
 
 /* ---- ops ---- */
@@ -136,6 +151,7 @@ static void on_appended(struct store *s, Tm__Outcome outcome)
 	if (outcome == TM__OUTCOME__DONE) {
 		s->done++;
 		s->has_own_copy = s->has_own_copy || !is_others(s);
+		s->is_recorded = is_last(s) && !is_others(s);
 	} else if (outcome == TM__OUTCOME__LIMIT && s->message.n_keywords > 0) {
 		s->message.n_keywords = 0; /* the mailbox has no room for their names */
 		append(s);
@@ -165,6 +181,12 @@ static void append(struct store *s)
 	s->append.fall_back_inbox = s->name != inbox && !is_others(s);
 	s->append.messages = &s->messages;
 	s->append.n_messages = 1;
+	if (wants_receipt(s)) {
+		const Tm__Receipt *whole = &s->o.report->receipt;
+
+		s->receipt = is_last(s) ? *whole : lmtp_receipt_of_copy(whole, s->at);
+		s->append.receipt = &s->receipt;
+	}
 	op->append = &s->append;
 	send_op(s, on_appended);
 }
@@ -311,10 +333,28 @@ static void find_mailbox(struct store *s)
 		s->name = arena_strdup(&s->arena, name.utf8);
 }
 
+static void on_receipt_noted(struct store *s, Tm__Outcome outcome)
+{
+	(void)outcome; /* the delivery is complete without it */
+	end(s, TM__OUTCOME__DONE);
+}
+
+static void note_receipt(struct store *s)
+{
+	tm__note_receipt__init(&s->note);
+	s->note.receipt = &s->o.report->receipt;
+	s->account = s->o.account;
+	begin_op(s, TM__OP__WHAT_NOTE_RECEIPT)->note_receipt = &s->note;
+	send_op(s, on_receipt_noted);
+}
+
 static void next(struct store *s)
 {
 	if (s->at == s->o.count) {
-		end(s, TM__OUTCOME__DONE);
+		if (wants_receipt(s) && !s->is_recorded)
+			note_receipt(s);
+		else
+			end(s, TM__OUTCOME__DONE);
 		return;
 	}
 	find_mailbox(s);

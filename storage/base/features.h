@@ -87,6 +87,8 @@ enum feature {
 
 	FEATURE_SITE_HISTORY = 11,     /* each start and leadership has a random id */
 	FEATURE_ALIAS_FIELD = 11,      /* CountRecipients has a field for the alias */
+	FEATURE_RECEIPTS = 11,         /* a retried delivery is stored once */
+	FEATURE_LARGE_RENAME = 11,     /* a rename may cover all mailboxes of an account */
 	FEATURE_STANDBY_REPAIR = 11,   /* the standby supplies chunks that the main site has lost */
 	FEATURE_LOGIN_SCOPES = 11,     /* logins can be limited to sending, or to all else */
 	FEATURE_RESTORE_SETTINGS = 11, /* one op restores all settings of an account or a domain */

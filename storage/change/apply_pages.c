@@ -261,6 +261,7 @@ int apply_to_pages(struct mailbox_pages *p, uint64_t id, const Tm__Record *r)
 	case TM__RECORD__WHAT_METADATA_CHANGED:
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN:
 	case TM__RECORD__WHAT_HISTORY_NOTED:
+	case TM__RECORD__WHAT_RECEIPT_NOTED:
 	case TM__RECORD__WHAT_AUDIT_NOTED:
 	case TM__RECORD__WHAT_DEDUP_EXPIRED: return OK;
 	case TM__RECORD__WHAT_ENTRY_PIECE: /* entry_group.h has taken it */

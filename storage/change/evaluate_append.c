@@ -3,6 +3,7 @@
 #include "storage/base/right_bits.h"
 #include "storage/change/arrival.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_receipt.h"
 #include "storage/change/implicit_parent.h"
 #include "storage/change/kept.h"
 #include "storage/change/outbox.h"
@@ -150,7 +151,7 @@ static bool take_keywords(struct append *a)
 
 static enum thread_answer look_up_thread(const struct append *a, uint64_t hash, uint64_t *thread)
 {
-	struct thread_key k = { a->account->id.v, hash };
+	struct thread_key k = { a->account->id.v, hash, false };
 
 	if (hash == hash_of_no_id)
 		return THREAD_NONE;
@@ -170,7 +171,7 @@ static bool threads_are_there(struct append *a)
 		const Tm__AppendMessage *m = a->op->messages[i];
 
 		for (size_t h = 0; h < m->n_thread_hashes; h++) {
-			struct thread_key k = { a->account->id.v, m->thread_hashes[h] };
+			struct thread_key k = { a->account->id.v, m->thread_hashes[h], false };
 
 			if (look_up_thread(a, k.hash, &thread) == THREAD_UNKNOWN &&
 			    !threads_find(all, k))
@@ -202,7 +203,8 @@ static void join_thread(struct append *a, const Tm__AppendMessage *m, Tm__AddedM
 			continue;
 		out->thread_hashes[out->n_thread_hashes++] = m->thread_hashes[h];
 		threads_put(a->e->batch->threads,
-			    (struct thread_key){ a->account->id.v, m->thread_hashes[h] }, thread);
+			    (struct thread_key){ a->account->id.v, m->thread_hashes[h], false },
+			    thread);
 	}
 }
 
@@ -415,13 +417,10 @@ static enum evaluated take_in(struct append *a)
 {
 	struct evaluation *e = a->e;
 	const Tm__Append *op = a->op;
-	enum evaluated rc = eval_account(e, &a->account);
 
-	if (a->account == NULL)
-		return rc;
 	if (op->quota_warning != 0 && !warned_is_due(e, a->account, op->quota_warning))
 		return evaluated(e, TM__OUTCOME__CHANGED, NULL);
-	rc = find_target(e, a->account, op, &a->mailbox);
+	enum evaluated rc = find_target(e, a->account, op, &a->mailbox);
 	if (a->mailbox == NULL)
 		return rc;
 	if (!eval_may(e, a->mailbox, RIGHT_INSERT))
@@ -462,6 +461,7 @@ static enum evaluated take_in(struct append *a)
 	eval_touch_account(e, a->account, false);
 	uploads_are_mail(a);
 	make_record(a);
+	eval_add_receipt(e, a->account, op->receipt);
 	if (a->replaced_in != NULL) {
 		eval_keep(e, a->replaced_in, &a->replaced);
 		eval_take_out(e, a->account, a->replaced_in, &a->replaced)->kind =
@@ -470,11 +470,31 @@ static enum evaluated take_in(struct append *a)
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
+/* A retry succeeds even if its message no longer fits. */
+static enum evaluated take_in_once(struct append *a)
+{
+	const Tm__Append *op = a->op;
+
+	switch (eval_find_receipt(a->e, a->account, op->receipt)) {
+	case RECEIPT_NEW: break;
+	case RECEIPT_LOADING:
+		(void)threads_are_there(a); /* for the same load */
+		return NEEDS_THREADS;
+	case RECEIPT_KNOWN:
+		eval_note_retry(a->e, a->account,
+				op->n_messages > 0 ? op->messages[0]->arrival : NULL);
+		return evaluated(a->e, TM__OUTCOME__DONE, NULL);
+	}
+	return take_in(a);
+}
+
 enum evaluated evaluate_append(struct evaluation *e, const Tm__Append *op)
 {
 	struct append a = { .e = e, .op = op };
-	enum evaluated rc = take_in(&a);
+	enum evaluated rc = eval_account(e, &a.account);
 
+	if (a.account != NULL)
+		rc = take_in_once(&a);
 	uidset_free(&a.replaced);
 	return rc;
 }

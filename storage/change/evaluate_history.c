@@ -67,6 +67,30 @@ Tm__Arrival *eval_arrival(const struct evaluation *e, const Tm__Arrival *said)
 	return a;
 }
 
+bool eval_note_history(struct evaluation *e, struct account *a, const Tm__Arrival *said,
+		       Tm__HistoryKind kind)
+{
+	Tm__Arrival *arrival = eval_arrival(e, said);
+
+	if (arrival == NULL)
+		return true;
+	unsigned room = kind == TM__HISTORY_KIND__SUBMITTED
+				? UINT_MAX
+				: undelivered_admit(&a->undelivered, arrival->sender, e->now);
+	if (room == 0)
+		return false;
+	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_HISTORY_NOTED);
+
+	r->history_noted->account = a->id.v;
+	r->history_noted->arrival = arrival;
+	if (eval_records_causes(e)) {
+		r->history_noted->kind = kind;
+		r->history_noted->at_limit = room == 1;
+	}
+	eval_add(e, r);
+	return true;
+}
+
 enum evaluated evaluate_note_history(struct evaluation *e, const Tm__NoteHistory *op)
 {
 	struct account *a;
@@ -74,22 +98,7 @@ enum evaluated evaluate_note_history(struct evaluation *e, const Tm__NoteHistory
 
 	if (a == NULL)
 		return rc;
-	Tm__Arrival *arrival = eval_arrival(e, op->arrival);
-	if (arrival == NULL)
-		return evaluated(e, TM__OUTCOME__DONE, NULL);
-	unsigned room = op->kind == TM__HISTORY_KIND__SUBMITTED
-				? UINT_MAX
-				: undelivered_admit(&a->undelivered, arrival->sender, e->now);
-	if (room == 0)
-		return evaluated(e, TM__OUTCOME__LIMIT, NULL);
-	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_HISTORY_NOTED);
+	bool is_admitted = eval_note_history(e, a, op->arrival, op->kind);
 
-	r->history_noted->account = a->id.v;
-	r->history_noted->arrival = arrival;
-	if (eval_records_causes(e)) {
-		r->history_noted->kind = op->kind;
-		r->history_noted->at_limit = room == 1;
-	}
-	eval_add(e, r);
-	return evaluated(e, TM__OUTCOME__DONE, NULL);
+	return evaluated(e, is_admitted ? TM__OUTCOME__DONE : TM__OUTCOME__LIMIT, NULL);
 }

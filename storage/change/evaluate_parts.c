@@ -161,6 +161,7 @@ static const struct record_kind {
 	[TM__RECORD__WHAT_DIRECTORY_CHANGED] = { &tm__directory_changed__descriptor },
 	[TM__RECORD__WHAT_OWN_CHANGED] = { &tm__own_changed__descriptor },
 	[TM__RECORD__WHAT_HISTORY_NOTED] = { &tm__history_noted__descriptor },
+	[TM__RECORD__WHAT_RECEIPT_NOTED] = { &tm__receipt_noted__descriptor },
 	[TM__RECORD__WHAT_AUDIT_NOTED] = { &tm__audit_noted__descriptor },
 };
 

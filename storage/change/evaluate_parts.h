@@ -75,6 +75,11 @@ void eval_subscribe(struct evaluation *e, struct account *a, const char *name, b
 		    bool declined);
 /* Changes a subscription, if necessary, of a name whose mailbox has its row in another record. */
 void eval_subscribe_name(struct evaluation *e, struct account *a, const char *name, bool on);
+/* The most that the records of a rename may take, alone in their batch. It covers all names of an
+ * account before and after the rename. */
+enum { RENAME_RECORDS_MAX_BYTES = 2 * ACCOUNT_NAMES_MAX_BYTES };
+/* Returns an upper bound for the records that give a mailbox this name and move its subscription. */
+size_t eval_rename_bytes(const struct mailbox *m, const char *name);
 /* Describes the renaming of one mailbox for eval_rename(). `name` is in the arena. */
 Tm__RenamedMailbox *eval_renamed(struct evaluation *e, const struct mailbox *m, char *name);
 /* Renames mailboxes, as a record. Their new names are free once all of them are renamed. */
@@ -159,6 +164,9 @@ Tm__Record *eval_record(struct evaluation *e, Tm__Record__WhatCase what);
 /* So many bytes of records can be logged as one change: in one log entry, or in several that belong
  * together where all nodes know these. */
 bool eval_fits(const struct evaluation *e, size_t bytes);
+/* Records an event that changed no mailbox. Returns false if its rate limit is reached. */
+bool eval_note_history(struct evaluation *e, struct account *a, const Tm__Arrival *said,
+		       Tm__HistoryKind kind);
 /* What the history may say of a message that came; NULL: nothing. */
 Tm__Arrival *eval_arrival(const struct evaluation *e, const Tm__Arrival *said);
 /* Returns whether records may have the history fields of FEATURE_CAUSES. */

@@ -9,6 +9,7 @@
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
+#include "storage/change/evaluate_receipt.h"
 #include "storage/change/evaluate_restore.h"
 #include "storage/change/evaluate_sending.h"
 
@@ -161,6 +162,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_count_recipients(e, op->count_recipients)) \
 	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_history(e, op->note_history)) \
+	X(NOTE_RECEIPT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_note_receipt(e, op->note_receipt)) \
 	X(NOTE_AUDIT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_note_audit(e, op->note_audit)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
 	  evaluate_keep_deleted(e, op->keep_deleted)) \

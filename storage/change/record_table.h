@@ -51,6 +51,7 @@
 	X(OUTBOX_CHANGED, outbox_changed, 0, 0, NULL, NULL, NULL, OK) \
 	X(DIRECTORY_CHANGED, directory_changed, 0, 0, NULL, NULL, NULL, OK) \
 	X(HISTORY_NOTED, history_noted, 0, 0, NULL, NULL, NULL, OK) \
+	X(RECEIPT_NOTED, receipt_noted, 0, 0, NULL, NULL, NULL, OK) \
 	X(AUDIT_NOTED, audit_noted, 0, 0, NULL, NULL, NULL, OK) \
 	X(HISTORY_FORGOTTEN, history_forgotten, 0, 0, NULL, NULL, NULL, OK) \
 	X(ENTRY_PIECE, entry_piece, 0, 0, NULL, NULL, NULL, OK)

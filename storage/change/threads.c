@@ -31,7 +31,7 @@ static gboolean key_equal(gconstpointer a, gconstpointer b)
 {
 	const struct thread_key *x = a, *y = b;
 
-	return x->account == y->account && x->hash == y->hash;
+	return x->account == y->account && x->hash == y->hash && x->is_receipt == y->is_receipt;
 }
 
 struct threads *threads_new(void)
@@ -107,6 +107,12 @@ void threads_put_none(struct threads *t, struct thread_key k)
 
 void threads_apply(struct threads *t, const Tm__Record *r, log_seq seq)
 {
+	if (r->what_case == TM__RECORD__WHAT_RECEIPT_NOTED && r->receipt_noted->receipt != NULL) {
+		const Tm__ReceiptNoted *noted = r->receipt_noted;
+
+		put(t, (struct thread_key){ noted->account, noted->receipt->key, true },
+		    noted->receipt->check, seq);
+	}
 	if (r->what_case != TM__RECORD__WHAT_MESSAGES_ADDED)
 		return;
 	const Tm__MessagesAdded *added = r->messages_added;
@@ -115,7 +121,7 @@ void threads_apply(struct threads *t, const Tm__Record *r, log_seq seq)
 		const Tm__AddedMessage *m = added->messages[i];
 
 		for (size_t h = 0; m->row != NULL && h < m->n_thread_hashes; h++)
-			put(t, (struct thread_key){ added->account, m->thread_hashes[h] },
+			put(t, (struct thread_key){ added->account, m->thread_hashes[h], false },
 			    m->row->thread, seq);
 	}
 }

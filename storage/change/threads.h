@@ -2,6 +2,9 @@
  * of a Message-ID -> thread. Rows of table threadref hold all of them; here is what ops ask for
  * now, and what they wait for (load.h). A row, once there, never changes.
  *
+ * The receipts of deliveries (evaluate_receipt.h) are cached and loaded in the same way, so that a
+ * delivery waits for one load at most. Their `thread` is Receipt.check.
+ *
  * Batches have one of their own, with what their ops found out: it reaches the partition's when
  * they are committed.
  * Thread: the partition's loop. */
@@ -19,7 +22,8 @@ struct threads; /* opaque */
 
 struct thread_key {
 	uint64_t account;
-	uint64_t hash; /* of the message id (storage/mail/shape.h) */
+	uint64_t hash; /* of the message id (storage/mail/shape.h), or Receipt.key */
+	bool is_receipt;
 };
 
 enum thread_answer {
@@ -37,7 +41,7 @@ enum thread_answer threads_look(const struct threads *t, struct thread_key k, ui
 void threads_put(struct threads *t, struct thread_key k, uint64_t thread);
 /* There is no row, but what a committed record said meanwhile holds. */
 void threads_put_none(struct threads *t, struct thread_key k);
-/* What the record of entry `seq` says, if it adds messages. */
+/* What the record of entry `seq` says, if it adds messages or a receipt. */
 void threads_apply(struct threads *t, const Tm__Record *r, log_seq seq);
 
 /* Reads a row if that needs no disk; else THREAD_UNKNOWN. */

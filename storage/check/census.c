@@ -13,6 +13,7 @@
 #include "storage/state/cold_rows.h"
 #include "storage/state/flaggings.h"
 #include "storage/state/generation.h"
+#include "storage/state/receipt_rows.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -186,6 +187,8 @@ static bool take_owned(struct census *c, const struct key_parts *k, struct span 
 		return row_quota(value, &c->arena) != NULL;
 	if (k->table == TABLE_SHARE)
 		return row_share(value, &c->arena) != NULL;
+	if (k->table == TABLE_RECEIPT)
+		return receipt_row_get(value, &(struct receipt_row){ 0 }) == OK;
 	return value.bytes == (k->table == TABLE_THREADREF ? 8 : 0);
 }
 
@@ -364,6 +367,7 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	case TABLE_SUBSCRIPTION:
 	case TABLE_TOMBSTONE:
 	case TABLE_QUOTA:
+	case TABLE_RECEIPT:
 	case TABLE_THREADREF: return take_owned(c, k, value);
 	case TABLE_DEDUP: return take_dedup(c, value);
 	case TABLE_OUTBOX: return take_outbox(c, value);

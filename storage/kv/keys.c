@@ -46,6 +46,7 @@ static const struct layout {
 	[TABLE_COLD] = { "cold", "g", KV_MESSAGE },
 	[TABLE_PACK] = { "pack", "g*", KV_SMALL },
 	[TABLE_AUDIT] = { "audit", "ahnq", KV_SMALL },
+	[TABLE_RECEIPT] = { "receipt", "ah", KV_SMALL },
 };
 static_assert(KEY_MAX_BYTES >= HEAD_BYTES + 16 + 8 + 4, "the longest key without a name fits");
 static_assert(ACCOUNT_NAME_MAX_BYTES <= MAILBOX_NAME_MAX_BYTES, "an account's name fits");

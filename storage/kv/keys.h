@@ -32,6 +32,7 @@
  *   share         a hint that an owner may have shared a mailbox. An outdated one costs LIST only
  *                 one lookup.
  *   threadref     the thread id for the hash of a Message-ID.
+ *   receipt       the digest of a recent delivery (receipt_rows.h).
  *   history       the account history (cut_history.c).
  *   flagging      the flag history, whose recent runs are in flag_log (flaggings.h).
  *   departure     the expunge records for JMAP (departures.h).
@@ -113,7 +114,8 @@ enum table {
 	TABLE_COLD = 33,      /* g                 message: ColdRow */
 	TABLE_PACK = 34,      /* g *               small: PackRow; the pack's id and store */
 	TABLE_AUDIT = 35,     /* a h n q           small: AuditEntry, or a count (4) */
-	TABLE_LAST = TABLE_AUDIT,
+	TABLE_RECEIPT = 36,   /* a h               small: see receipt_rows.h */
+	TABLE_LAST = TABLE_RECEIPT,
 };
 
 /* One replica's rows on this node. */

@@ -199,6 +199,8 @@ static int history_forgotten(struct cut *c, const Tm__HistoryForgotten *r)
 
 	if (rc == OK)
 		rc = cut_flagging_forgotten(c, r);
+	if (rc == OK)
+		rc = cut_receipts_forgotten(c, (account_id){ r->account });
 	return rc < 0 ? rc : cut_departures_forgotten(c, r->account);
 }
 
@@ -236,6 +238,7 @@ static int add_record(struct cut *c, const Tm__Record *r, const Tm__Record *next
 	case TM__RECORD__WHAT_OWN_CHANGED: return cut_own_changed(c, r->own_changed);
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN: return history_forgotten(c, r->history_forgotten);
 	case TM__RECORD__WHAT_HISTORY_NOTED: cut_history_noted(c, r->history_noted); return OK;
+	case TM__RECORD__WHAT_RECEIPT_NOTED: return cut_receipt_noted(c, r->receipt_noted);
 	case TM__RECORD__WHAT_AUDIT_NOTED: return cut_audit_noted(c, r->audit_noted);
 	case TM__RECORD__WHAT_PACK_BEGUN: return cut_pack_begun(c, r->pack_begun);
 	case TM__RECORD__WHAT_BODIES_PACKED: return cut_bodies_packed(c, r->bodies_packed);

@@ -231,7 +231,7 @@ int cut_account_deleted(struct cut *c, const Tm__AccountDeleted *r)
 	static const enum table tables[] = { TABLE_MAILBOX,   TABLE_COUNTERS,  TABLE_SUBSCRIPTION,
 					     TABLE_TOMBSTONE, TABLE_THREADREF, TABLE_METADATA,
 					     TABLE_RIGHTS,    TABLE_SHARE,     TABLE_HISTORY,
-					     TABLE_FLAGGING,  TABLE_DEPARTURE };
+					     TABLE_FLAGGING,  TABLE_DEPARTURE, TABLE_RECEIPT };
 	account_id a = { r->account };
 	struct found_keys found = { c, NULL };
 	int rc = overlay_iterate(c->rows, TABLE_MAILBOX, account_range(c, TABLE_MAILBOX, a),

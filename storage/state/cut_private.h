@@ -8,6 +8,7 @@
  *   cut_own.c       what one reader has for himself
  *   cut_history.c   what happened, and who did it
  *   cut_flagging.c  the same of flags
+ *   cut_receipts.c  which deliveries have arrived
  *   cut_departures.c  what programs are told that follow an account
  *
  * All functions write into the overlay only, and leave it half done if they fail: the cut is given
@@ -131,6 +132,12 @@ int cut_history_forgotten(struct cut *c, const Tm__HistoryForgotten *r);
 /* The account is deleted. */
 void cut_history_drop(struct cut *c, account_id a);
 void cut_history_noted(struct cut *c, const Tm__HistoryNoted *r);
+
+/* ---- cut_receipts.c ---- */
+
+int cut_receipt_noted(struct cut *c, const Tm__ReceiptNoted *r);
+/* Deletes the account's expired receipts. */
+int cut_receipts_forgotten(struct cut *c, account_id a);
 
 /* ---- cut_audit.c ---- */
 

@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/time_units.h"
 #include "storage/state/flaggings.h"
+#include "storage/state/receipt_rows.h"
 #include "storage/state/store_private.h"
 
 /* The keys of all three tables begin with the same fields. `end` may be NULL, and is excluded. */
@@ -190,6 +191,20 @@ static int first_row(void *data, struct span key, struct span value)
 	return 1;
 }
 
+static int first_receipt(void *data, struct span key, struct span value)
+{
+	struct ages_walk *w = data;
+	struct key_parts parts;
+	struct receipt_row summary;
+
+	if (!key_get(key, &parts) || receipt_row_get(value, &summary) < 0)
+		return ERR_CORRUPT;
+	w->account = parts.account;
+	w->oldest = summary.when;
+	w->found = true;
+	return 1;
+}
+
 static int ages(struct store_snapshot *s, partition_id p, enum table table,
 		int (*fn)(void *data, account_id a, int64_t oldest), void *data)
 {
@@ -202,7 +217,8 @@ static int ages(struct store_snapshot *s, partition_id p, enum table table,
 	store_walk_init(&r, s, &parts, 0);
 	while (rc == OK && w.found) {
 		w.found = false;
-		rc = store_walk_run(&r, table, first_row, &w);
+		rc = store_walk_run(&r, table, table == TABLE_RECEIPT ? first_receipt : first_row,
+				    &w);
 		if (rc == OK && w.found)
 			rc = fn(data, w.account, w.oldest);
 		parts.account.v = w.account.v + 1;
@@ -229,6 +245,14 @@ int store_departures(struct store_snapshot *s, partition_id p,
 		     int (*fn)(void *data, account_id a, int64_t oldest), void *data)
 {
 	int rc = ages(s, p, TABLE_DEPARTURE, fn, data);
+
+	return rc < 0 ? rc : OK;
+}
+
+int store_receipts(struct store_snapshot *s, partition_id p,
+		   int (*fn)(void *data, account_id a, int64_t oldest), void *data)
+{
+	int rc = ages(s, p, TABLE_RECEIPT, fn, data);
 
 	return rc < 0 ? rc : OK;
 }

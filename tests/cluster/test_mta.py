@@ -5,9 +5,11 @@ import contextlib
 import functools
 import itertools
 import os
+import re
 import signal
 import smtplib
 import tempfile
+import threading
 
 import pytest
 
@@ -18,6 +20,7 @@ from lib.mtac import (SERVICES, Lookup, Policy, Sasl, add_alias, add_domain, edi
                       mta_section)
 from lib.mtas import USER, Exim, Postfix
 from lib.ports import free_ports
+from lib.standbys import Link
 from lib.waiting import wait_until
 
 pytestmark = pytest.mark.ci
@@ -103,6 +106,49 @@ def mta(running_mta, service):
 def forwarded(mta):
     mta.drain()
     return sorted((mail.sender, *mail.recipients) for mail in mta.sink.take())
+
+
+@pytest.mark.slow
+def test_each_message_arrives_once_while_nodes_are_killed(service: Service) -> None:
+    """Each node in turn dies just as it confirms a delivery, and Postfix retries on another."""
+    cluster, count = service.cluster, 20
+    cluster.heal()
+    names = service.accounts(service.domain(), "a", "b", "c")
+    target, is_armed, has_lost_reply = [0], threading.Event(), threading.Event()
+    confirmations = itertools.count(1)
+
+    def loses_reply(piece: bytes) -> bool:
+        if not is_armed.is_set() or b"delivered" not in piece or next(confirmations) % 4 != 0:
+            return False
+        is_armed.clear()
+        victim, target[0] = target[0], cluster.others(target[0])[0]
+        cluster.kill(victim)
+        has_lost_reply.set()
+        return True
+
+    link = Link(lambda: cluster.port(target[0], "lmtp"))
+    link.breaks_at, link.allowance = loses_reply, 0
+    target[0] = 1
+    with contextlib.closing(link), Postfix(
+            service.config, "virtual_transport = lmtp:inet:%s\n" % link.address) as mta:
+        for victim in cluster.ids():
+            link.allowance = 0  # The messages wait in the queue.
+            for i in range(count):
+                mta.send(names, simple_mail(subject="%d-%d" % (victim, i),
+                                            body=("x" * 98 + "\r\n") * (1 + i % 5 // 4 * 2000)))
+            target[0] = victim
+            is_armed.set()
+            link.allowance = float("inf")
+            wait_until(lambda: has_lost_reply.is_set() or mta.retry(), limit=120, step=0.2)
+            has_lost_reply.clear()
+            if victim != 1:  # Without its lookups, Postfix delivers nothing.
+                mta.drain()
+            cluster.heal()
+            mta.drain()
+        assert "message may be sent more than once" in mta.log() and mta.sink.take() == []
+    sent = sorted(b"%d-%d" % (victim, i) for victim in cluster.ids() for i in range(count))
+    for name in names:
+        assert sorted(re.findall(rb"Subject: (\S+)", b"".join(service.inbox(name)))) == sent
 
 
 def login_code(mta, name, password, source=USER):

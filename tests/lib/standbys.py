@@ -31,6 +31,7 @@ class Link:
         self.allowance = float("inf")   # bytes until the link goes down
         self.breaks = 0
         self.before_piece = lambda: None
+        self.breaks_at = lambda piece: False
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -62,6 +63,8 @@ class Link:
                     break
                 time.sleep(self.delay)
                 self.before_piece()
+                if self.breaks_at(data):
+                    break
                 target.sendall(data)
         for end in (source, target):
             with contextlib.suppress(OSError):

@@ -458,6 +458,16 @@ static const Tm__OpResult *follow_op(void)
 	return op(TM__OP__WHAT_FOLLOW_ACCOUNT, &a);
 }
 
+static const Tm__OpResult *note_receipt_op(void)
+{
+	Tm__NoteReceipt n = TM__NOTE_RECEIPT__INIT;
+	Tm__Receipt receipt = TM__RECEIPT__INIT;
+
+	receipt.key = 1;
+	n.receipt = &receipt;
+	return op(TM__OP__WHAT_NOTE_RECEIPT, &n);
+}
+
 static const Tm__OpResult *note_history_op(void)
 {
 	Tm__NoteHistory n = TM__NOTE_HISTORY__INIT;
@@ -695,6 +705,7 @@ static const struct line {
 	{ TM__OP__WHAT_SETTLE_ACCOUNT, settle_op, NONE }, /* new ones are settled */
 	{ TM__OP__WHAT_FOLLOW_ACCOUNT, follow_op, NONE },
 	{ TM__OP__WHAT_NOTE_HISTORY, note_history_op, NONE },
+	{ TM__OP__WHAT_NOTE_RECEIPT, note_receipt_op, NONE },
 	{ TM__OP__WHAT_NOTE_AUDIT, note_audit_op, NONE },
 	{ TM__OP__WHAT_SET_QUOTA, set_quota_op, NONE },
 	{ TM__OP__WHAT_CHANGE_ACCOUNT, change_account_op, NONE },

@@ -5,9 +5,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-static const struct thread_key one = { 1, 100 };
-static const struct thread_key two = { 1, 200 };
-static const struct thread_key elsewhere = { 2, 100 };
+static const struct thread_key one = { 1, 100, false };
+static const struct thread_key two = { 1, 200, false };
+static const struct thread_key elsewhere = { 2, 100, false };
 
 START_TEST(what_was_put_is_known)
 {

@@ -43,6 +43,7 @@ const DELIVERIES = {
   'not-sent': 'Could not send to',
   deferred: 'Message deferred',
   'not-stored': 'Message not stored',
+  repeated: 'Retry of a delivered message ignored, from',
   'recipient-unknown': 'Rejected, no account for',
   'recipient-deferred': 'Deferred, lookup failed for',
   submitted: 'Sent by JMAP to',

@@ -49,6 +49,7 @@ FILTERS = {  # what deliveries did, and what the text beside it is
     "not-sent": "could not send to",
     "deferred": "message deferred",
     "not-stored": "message not stored",
+    "repeated": "retry of a delivered message ignored, from",
     "recipient-unknown": "rejected, no account for",
     "recipient-deferred": "deferred, lookup failed for",
     "submitted": "sent by JMAP to",

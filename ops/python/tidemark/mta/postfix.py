@@ -22,6 +22,8 @@ virtual_alias_maps = socketmap:%(lookup)s:destinations
 virtual_alias_domains =
 virtual_transport = lmtp:%(lmtp)s
 lmtp_send_xforward_command = yes
+# Tidemark recognizes a retried delivery by its queue id, which must therefore never be reused.
+enable_long_queue_ids = yes
 message_size_limit = %(size)d
 mailbox_size_limit = 0
 

@@ -1,0 +1,40 @@
+/* lmtp_receipt.h: computes the receipt by which a leader recognizes the MTA's retry of a delivery
+ * (storage/change/evaluate_receipt.h).
+ *
+ * It covers the XFORWARD IDENT, the sender, the bytes as they have arrived, the account, the original
+ * recipient and the folder in the address. The hash need not be cryptographic, because a sender can
+ * neither choose nor predict the queue id of another sender's message.
+ *
+ * A script may store a message several times. Only the last copy has the receipt of the whole
+ * delivery. Each earlier one has its own, so that the retry of an interrupted delivery stores only
+ * the missing copies. Private to server/lmtp. Thread: the connection's loop. */
+#ifndef SERVER_LMTP_LMTP_RECEIPT_H
+#define SERVER_LMTP_LMTP_RECEIPT_H
+
+#include "server/lmtp/lmtp_origin.h"
+
+/* Returns NULL without an IDENT, or if the cluster cannot record receipts yet. */
+struct lmtp_digest *lmtp_digest_new(const struct front *f, struct span ident, struct span sender);
+/* Accepts NULL, leaves NULL. */
+void lmtp_digest_free(struct lmtp_digest **d);
+void lmtp_digest_put(struct lmtp_digest *d, struct span bytes);
+
+/* Sets the report's receipt, after the end of the message. `folder` may be NULL. */
+void lmtp_receipt_compute(const struct lmtp_digest *d, const char *folder,
+			  struct lmtp_report *report);
+/* Returns the receipt of a copy that is not the last. */
+Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index);
+
+struct lmtp_receipt_query {
+	struct front *front;
+	struct lmtp_origin *origin;
+	struct lmtp_report *report; /* it must have a receipt */
+	uint64_t command_ms;        /* see ask_for_command() */
+	/* Called once, never from within lmtp_receipt_find(). In doubt, `is_known` is false. */
+	void (*done)(void *data, bool is_known);
+	void *data;
+};
+/* Finds out whether the delivery is already complete. If so, the history records the retry. */
+void lmtp_receipt_find(const struct lmtp_receipt_query *q);
+
+#endif
