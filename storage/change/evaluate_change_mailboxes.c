@@ -23,9 +23,11 @@ enum {
 	ORDER_BYTES = 16,
 };
 
+static const Tm__ChangeMailbox no_change = TM__CHANGE_MAILBOX__INIT;
+
 /* A mailbox that the op affects. */
 struct target {
-	const Tm__ChangeMailbox *op; /* empty if it only follows its parent */
+	const Tm__ChangeMailbox *op; /* no_change if it only follows its parent */
 	struct mailbox *mailbox;     /* NULL: it is created */
 	char *name;                  /* the final one; NULL: it is deleted */
 	const Tm__RightsRow *rights; /* of guests */
@@ -130,7 +132,6 @@ static const struct target *moved_ancestor(const struct plan *p, const struct ma
 
 static bool follow_parent(struct plan *p, struct mailbox *m)
 {
-	static const Tm__ChangeMailbox no_change = TM__CHANGE_MAILBOX__INIT;
 	struct target *t = g_hash_table_lookup(p->by_mailbox, m);
 
 	if (t != NULL && (t->op->destroy || t->op->name[0] != '\0'))
@@ -288,6 +289,19 @@ static size_t name_weight(const char *name, bool has_subscription)
 	return (ACCOUNT_NAME_OVERHEAD_BYTES + strlen(name)) * (has_subscription ? 2 : 1);
 }
 
+/* Returns an upper bound for the target's records. */
+static size_t logged_bytes(const struct plan *p, const struct target *t)
+{
+	if (t->op == &no_change && eval_knows(p->e, FEATURE_LARGE_RENAME))
+		return eval_rename_bytes(t->mailbox, t->name);
+	size_t name_bytes = MAX(t->name == NULL ? 0 : strlen(t->name),
+				t->mailbox == NULL ? 0 : strlen(t->mailbox->name));
+	bool inherits = t->mailbox == NULL && t->rights != NULL;
+
+	return TARGET_FIXED_BYTES + NAME_COPIES * name_bytes +
+	       (inherits ? tm__rights_row__get_packed_size(t->rights) : 0);
+}
+
 static bool check_limits(const struct plan *p)
 {
 	size_t created = 0, deleted = 0, added = 0, freed = 0, annotated = 0, logged = 0;
@@ -304,18 +318,17 @@ static bool check_limits(const struct plan *p)
 			freed += name_weight(t->mailbox->name,
 					     !asker_is_guest(p->e->op->asker) &&
 						     is_subscribed(p, t->mailbox->name));
-		logged += TARGET_FIXED_BYTES +
-			  NAME_COPIES * MAX(t->name == NULL ? 0 : strlen(t->name),
-					    t->mailbox == NULL ? 0 : strlen(t->mailbox->name));
-		if (t->mailbox == NULL && t->rights != NULL)
-			logged += tm__rights_row__get_packed_size(t->rights);
+		logged += logged_bytes(p, t);
 		if (!t->op->set_order)
 			continue;
 		if (!eval_may_annotate(p->e, p->account, t->op->mailbox, ENTRY_SORT_ORDER,
 				       order_text(t, order), &annotated))
 			return false;
 	}
-	if (logged > RECORDS_MAX_BYTES ||
+	bool may_keep = deleted > 0 && p->account->kept != NULL;
+	bool may_be_large = !may_keep && eval_knows(p->e, FEATURE_LARGE_RENAME);
+
+	if (logged > (may_be_large ? (size_t)RENAME_RECORDS_MAX_BYTES : RECORDS_MAX_BYTES) ||
 	    (added > freed && !account_has_room(p->account, 0, added - freed)))
 		return refuse(p, TM__OUTCOME__LIMIT);
 	return created <= deleted ||

@@ -12,7 +12,11 @@
 #include <assert.h>
 #include <string.h>
 
-enum { NAMES_RECORD_MAX_BYTES = LOG_ENTRY_MAX_BYTES / 2 };
+enum { SMALL_RENAME_MAX_BYTES = LOG_ENTRY_MAX_BYTES / 2 }; /* before FEATURE_LARGE_RENAME */
+
+static_assert(RENAME_RECORDS_MAX_BYTES + LOG_ENTRY_MAX_BYTES + LOG_GROUP_MAX_ENTRIES * 1024 <
+		      LOG_GROUP_MAX_ENTRIES * LOG_ENTRY_MAX_BYTES,
+	      "a rename fits a group of entries, with an entry to spare");
 
 /* Unique in the partition for ever, and above what a gone mailbox of that name had. */
 static uint32_t new_uidvalidity(struct evaluation *e, const struct account *a, const char *name)
@@ -329,8 +333,7 @@ struct rename {
 	const char *from, *to;
 	size_t from_bytes;
 	GPtrArray *moved; /* struct mailbox *: the mailbox itself, if it exists, and all below it */
-	size_t bytes;
-	bool clash;
+	size_t bytes;     /* an estimate of its MailboxRenamed */
 };
 
 static gboolean collect_moved(gpointer key, gpointer value, gpointer data)
@@ -355,6 +358,21 @@ static char *new_name(const struct rename *r, const struct mailbox *m)
 	memcpy(name, r->to, to_bytes);
 	strcpy(name + to_bytes, rest);
 	return name;
+}
+
+static bool has_subscription(const struct account *a, const char *name)
+{
+	return g_tree_lookup(a->subscriptions, name) != NULL;
+}
+
+/* Beside their names, a RenamedMailbox and a Subscribed each take less than a name's overhead. */
+size_t eval_rename_bytes(const struct mailbox *m, const char *name)
+{
+	size_t bytes = (size_t)2 * ACCOUNT_NAME_OVERHEAD_BYTES + strlen(m->name) + strlen(name);
+
+	return has_subscription(m->account, m->name) || has_subscription(m->account, name)
+		       ? 2 * bytes
+		       : bytes;
 }
 
 /* The UIDVALIDITY of a name only rises, also if another mailbox gives the name up in this op. */
@@ -392,26 +410,43 @@ void eval_rename(struct evaluation *e, struct account *a, Tm__RenamedMailbox **m
 	forget_names(e, a);
 }
 
+/* Subscriptions count, because they follow their mailboxes, if only by the client's commands. */
+static bool names_fit(const struct rename *r)
+{
+	size_t to_bytes = strlen(r->to), names = r->moved->len;
+
+	for (guint i = 0; i < r->moved->len; i++) {
+		const struct mailbox *m = g_ptr_array_index(r->moved, i);
+
+		names += has_subscription(r->account, m->name);
+	}
+	return to_bytes <= r->from_bytes ||
+	       account_has_room(r->account, 0, names * (to_bytes - r->from_bytes));
+}
+
 static enum evaluated rename_all(struct rename *r)
 {
 	struct evaluation *e = r->e;
 	Tm__RenamedMailbox **all = arena_alloc(e->arena, r->moved->len * sizeof(*all));
+	char **names = arena_alloc(e->arena, r->moved->len * sizeof(*names));
 	const struct mailbox *first = g_ptr_array_index(r->moved, 0);
+	size_t logged = 0;
 
 	for (guint i = 0; i < r->moved->len; i++) {
 		const struct mailbox *m = g_ptr_array_index(r->moved, i);
-		const char *name = new_name(r, m);
 
-		if (strlen(name) > MAILBOX_NAME_MAX_BYTES)
+		names[i] = new_name(r, m);
+		if (strlen(names[i]) > MAILBOX_NAME_MAX_BYTES)
 			return evaluated(e, TM__OUTCOME__CANNOT, "A name would become too long");
-		if (account_mailbox_named(r->account, name) != NULL)
+		if (account_mailbox_named(r->account, names[i]) != NULL)
 			return evaluated(e, TM__OUTCOME__NAME_EXISTS, "Mailbox already exists");
+		logged += eval_rename_bytes(m, names[i]);
 	}
-	for (guint i = 0; i < r->moved->len; i++) {
-		const struct mailbox *m = g_ptr_array_index(r->moved, i);
-
-		all[i] = eval_renamed(e, m, new_name(r, m));
-	}
+	if (logged > RENAME_RECORDS_MAX_BYTES || !names_fit(r))
+		return evaluated(e, TM__OUTCOME__LIMIT,
+				 "The account's mailbox names would become too long");
+	for (guint i = 0; i < r->moved->len; i++)
+		all[i] = eval_renamed(e, g_ptr_array_index(r->moved, i), names[i]);
 	eval_rename(e, r->account, all, r->moved->len);
 	return mailbox_result(e, first->id.v, all[0]->row->uidvalidity);
 }
@@ -425,10 +460,10 @@ static enum evaluated rename_collected(struct rename *r)
 	for (guint i = 1; i < r->moved->len; i++)
 		if ((eval_rights(r->e, g_ptr_array_index(r->moved, i)) & RIGHT_DELETE_MAILBOX) == 0)
 			return evaluated(r->e, TM__OUTCOME__NO_PERMISSION, NULL);
-	if (r->bytes > NAMES_RECORD_MAX_BYTES || !account_has_room(r->account, 0, r->bytes))
+	if (r->bytes > SMALL_RENAME_MAX_BYTES && !eval_knows(r->e, FEATURE_LARGE_RENAME))
 		return evaluated(r->e, TM__OUTCOME__LIMIT,
-				 "Too many mailboxes to rename in one command");
-	if (r->bytes > batch_room(r->e->batch))
+				 "Too many mailboxes to rename until the cluster is finalized");
+	if (r->bytes > batch_room(r->e->batch) && r->e->batch->op_count > 0)
 		return NEXT_BATCH;
 	return rename_all(r);
 }
