@@ -78,7 +78,7 @@ void eval_subscribe_name(struct evaluation *e, struct account *a, const char *na
 /* The most that the records of a rename may take, alone in their batch. It covers all names of an
  * account before and after the rename. */
 enum { RENAME_RECORDS_MAX_BYTES = 2 * ACCOUNT_NAMES_MAX_BYTES };
-/* Returns an upper bound for the records that give a mailbox this name and move its subscription. */
+/* Returns an upper bound for the records that rename a mailbox and move its subscription. */
 size_t eval_rename_bytes(const struct mailbox *m, const char *name);
 /* Describes the renaming of one mailbox for eval_rename(). `name` is in the arena. */
 Tm__RenamedMailbox *eval_renamed(struct evaluation *e, const struct mailbox *m, char *name);

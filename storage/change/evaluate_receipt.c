@@ -33,9 +33,13 @@ void eval_add_receipt(struct evaluation *e, const struct account *a, const Tm__R
 	if (!is_recordable(e, r))
 		return;
 	Tm__Record *record = eval_record(e, TM__RECORD__WHAT_RECEIPT_NOTED);
+	Tm__Receipt *copy = arena_alloc(e->arena, sizeof(*copy));
 
+	tm__receipt__init(copy);
+	copy->key = r->key;
+	copy->check = r->check;
 	record->receipt_noted->account = a->id.v;
-	record->receipt_noted->receipt = arena_copy_message(e->arena, &r->base);
+	record->receipt_noted->receipt = copy;
 	eval_add(e, record);
 	threads_put(e->batch->threads, (struct thread_key){ a->id.v, r->key, true }, r->check);
 }

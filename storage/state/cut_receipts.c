@@ -52,7 +52,8 @@ static int trim_receipts(struct cut *c, account_id a, guint keep)
 				 found);
 
 	g_array_sort(found, compare_ages);
-	overlay_delete(c->rows, TABLE_RECEIPT, receipt_key(&c->key, c->p, a, 0));
+	if (found->len > 0)
+		overlay_delete(c->rows, TABLE_RECEIPT, receipt_key(&c->key, c->p, a, 0));
 	for (guint i = 0; rc == OK && i < found->len; i++) {
 		const struct dated_key *one = &g_array_index(found, struct dated_key, i);
 
@@ -71,29 +72,32 @@ static int read_summary(struct cut *c, account_id a, struct receipt_row *ret)
 	struct span value;
 	int rc = overlay_get(c->rows, TABLE_RECEIPT, receipt_key(&c->key, c->p, a, 0), &value);
 
-	*ret = (struct receipt_row){ 0, c->when };
-	if (rc == ERR_NOT_FOUND)
-		return OK;
 	return rc < 0 ? rc : receipt_row_get(value, ret);
+}
+
+/* Counts a receipt of the sample. */
+static int count_receipt(struct cut *c, account_id a)
+{
+	struct receipt_row summary;
+	int rc = read_summary(c, a, &summary);
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? trim_receipts(c, a, RECEIPTS_MAX) : rc;
+	summary.value += RECEIPT_SAMPLING;
+	if (summary.value > RECEIPTS_MAX)
+		return trim_receipts(c, a, RECEIPTS_MAX / 2);
+	put_receipt_row(c, a, 0, summary);
+	return OK;
 }
 
 int cut_receipt_noted(struct cut *c, const Tm__ReceiptNoted *r)
 {
 	const account_id a = { r->account };
-	struct receipt_row summary;
 
 	if (r->receipt == NULL || r->receipt->key == 0)
 		return ERR_CORRUPT;
-	int rc = read_summary(c, a, &summary);
-
-	if (rc < 0)
-		return rc;
 	put_receipt_row(c, a, r->receipt->key, (struct receipt_row){ r->receipt->check, c->when });
-	if (summary.value >= RECEIPTS_MAX)
-		return trim_receipts(c, a, RECEIPTS_MAX / 2);
-	put_receipt_row(c, a, 0,
-			(struct receipt_row){ summary.value + 1, MIN(summary.when, c->when) });
-	return OK;
+	return r->receipt->check % RECEIPT_SAMPLING == 0 ? count_receipt(c, a) : OK;
 }
 
 int cut_receipts_forgotten(struct cut *c, account_id a)
@@ -101,5 +105,7 @@ int cut_receipts_forgotten(struct cut *c, account_id a)
 	struct receipt_row summary;
 	int rc = read_summary(c, a, &summary);
 
-	return rc < 0 || summary.when >= expiry_time(c) ? rc : trim_receipts(c, a, RECEIPTS_MAX);
+	if (rc == ERR_NOT_FOUND || (rc == OK && summary.when < expiry_time(c)))
+		return trim_receipts(c, a, RECEIPTS_MAX);
+	return rc;
 }

@@ -2,6 +2,9 @@
  *
  * A row's key has Receipt.key, and its value has Receipt.check and the time of the log entry. The
  * row with the key 0 is the account's summary: the number of the others, and the time of the oldest.
+ * Updating it would double the cost of a receipt, so only a random sample does that. The number is
+ * thus an estimate, and an account with a few receipts may have no summary yet.
+ *
  * The flusher enforces both limits below from these rows and the log alone, so all replicas have the
  * same rows. Any thread. */
 #ifndef STORAGE_STATE_RECEIPT_ROWS_H
@@ -13,6 +16,7 @@
 enum {
 	RECEIPT_DAYS = 5,          /* Postfix's default maximal_queue_lifetime */
 	RECEIPTS_MAX = 100 * 1000, /* of an account; beyond it, the older half is deleted */
+	RECEIPT_SAMPLING = 32,     /* one in so many updates the summary */
 	RECEIPT_ROW_BYTES = 16,
 };
 

@@ -191,18 +191,22 @@ static int first_row(void *data, struct span key, struct span value)
 	return 1;
 }
 
-static int first_receipt(void *data, struct span key, struct span value)
+/* Reads an account's summary, or else all its receipts. */
+static int oldest_receipt(void *data, struct span key, struct span value)
 {
 	struct ages_walk *w = data;
 	struct key_parts parts;
-	struct receipt_row summary;
+	struct receipt_row row;
 
-	if (!key_get(key, &parts) || receipt_row_get(value, &summary) < 0)
+	if (!key_get(key, &parts) || receipt_row_get(value, &row) < 0)
 		return ERR_CORRUPT;
+	if (w->found && parts.account.v != w->account.v)
+		return 1;
+	if (!w->found || row.when < w->oldest)
+		w->oldest = row.when;
 	w->account = parts.account;
-	w->oldest = summary.when;
 	w->found = true;
-	return 1;
+	return parts.hash == 0 ? 1 : OK;
 }
 
 static int ages(struct store_snapshot *s, partition_id p, enum table table,
@@ -217,7 +221,7 @@ static int ages(struct store_snapshot *s, partition_id p, enum table table,
 	store_walk_init(&r, s, &parts, 0);
 	while (rc == OK && w.found) {
 		w.found = false;
-		rc = store_walk_run(&r, table, table == TABLE_RECEIPT ? first_receipt : first_row,
+		rc = store_walk_run(&r, table, table == TABLE_RECEIPT ? oldest_receipt : first_row,
 				    &w);
 		if (rc == OK && w.found)
 			rc = fn(data, w.account, w.oldest);

@@ -61,6 +61,7 @@ START_TEST(receipts_expire_independently_of_the_history)
 	put_inbox(&h);
 	add_receipt(&h, BEGIN, 9);
 	add_receipt(&h, BEGIN + 1, 3);
+	ck_assert_int_eq(oldest(&h), BEGIN); /* without a summary */
 	forget(&h, BEGIN + LIFE_SECONDS, INT64_MAX);
 	ck_assert_int_eq(oldest(&h), BEGIN);
 	forget(&h, BEGIN + LIFE_SECONDS + 1, 0);
@@ -78,13 +79,14 @@ START_TEST(the_older_half_of_too_many_is_deleted)
 
 	history_make(&h, 7001);
 	put_inbox(&h);
-	for (uint64_t age = RECEIPTS_MAX + 1; age > 1; age--)
-		add_receipt(&h, BEGIN + RECEIPTS_MAX - (int64_t)age, age);
-	ck_assert(has(&h, RECEIPTS_MAX + 1));
-	add_receipt(&h, BEGIN + RECEIPTS_MAX - 1, 1);
-	ck_assert(has(&h, 1) && has(&h, RECEIPTS_MAX / 2));
-	ck_assert(!has(&h, RECEIPTS_MAX / 2 + 1) && !has(&h, RECEIPTS_MAX + 1));
-	ck_assert_int_eq(oldest(&h), BEGIN + RECEIPTS_MAX / 2);
+	for (uint64_t key = 1; key <= RECEIPTS_MAX + RECEIPT_SAMPLING; key++) {
+		add_receipt(&h, BEGIN + (int64_t)key, key);
+		if (key == RECEIPTS_MAX - RECEIPT_SAMPLING)
+			ck_assert(has(&h, 1));
+	}
+	ck_assert(!has(&h, 1) && !has(&h, RECEIPTS_MAX / 2 - RECEIPT_SAMPLING));
+	ck_assert(has(&h, RECEIPTS_MAX / 2 + RECEIPT_SAMPLING + 1));
+	ck_assert_int_gt(oldest(&h), BEGIN + RECEIPTS_MAX / 2 - RECEIPT_SAMPLING);
 	history_free(&h);
 }
 END_TEST
