@@ -1,13 +1,13 @@
 /* lmtp_receipt.h: computes the receipt by which a leader recognizes the MTA's retry of a delivery
  * (storage/change/evaluate_receipt.h).
  *
- * It covers the XFORWARD IDENT, the sender, the bytes as they have arrived, the account, the original
- * recipient and the folder in the address. The hash need not be cryptographic, because a sender can
- * neither choose nor predict the queue id of another sender's message.
+ * It covers the XFORWARD IDENT, the sender, the bytes as they have arrived, the account, the
+ * original recipient and the folder in the address. The hash need not be cryptographic, because
+ * a sender can neither choose nor predict the queue id of another sender's message.
  *
  * A script may store a message several times. Only the last copy has the receipt of the whole
- * delivery. Each earlier one has its own, so that the retry of an interrupted delivery stores only
- * the missing copies. Private to server/lmtp. Thread: the connection's loop. */
+ * delivery. Each earlier one has its own, so that the retry of an interrupted delivery stores
+ * only the missing copies. Private to server/lmtp. Thread: the connection's loop. */
 #ifndef SERVER_LMTP_LMTP_RECEIPT_H
 #define SERVER_LMTP_LMTP_RECEIPT_H
 

@@ -1,12 +1,12 @@
 /* receipt_rows.h: the rows of table receipt (storage/change/evaluate_receipt.h).
  *
- * A row's key has Receipt.key, and its value has Receipt.check and the time of the log entry. The
- * row with the key 0 is the account's summary: the number of the others, and the time of the oldest.
- * Updating it would double the cost of a receipt, so only a random sample does that. The number is
- * thus an estimate, and an account with a few receipts may have no summary yet.
+ * A row's key has Receipt.key, and its value has Receipt.check and the time of the log entry.
+ * The row with the key 0 is the account's summary: the number of the others, and the time of the
+ * oldest. Updating it would double the cost of a receipt, so only a random sample does that. The
+ * number is thus an estimate, and an account with a few receipts may have no summary yet.
  *
- * The flusher enforces both limits below from these rows and the log alone, so all replicas have the
- * same rows. Any thread. */
+ * The flusher enforces both limits below from these rows and the log alone, so all replicas have
+ * the same rows. Any thread. */
 #ifndef STORAGE_STATE_RECEIPT_ROWS_H
 #define STORAGE_STATE_RECEIPT_ROWS_H
 
