@@ -329,7 +329,7 @@ static void take_metadata(const struct load *l, struct account *a)
 			     &(struct metadata_entry){
 				     e->mailbox.v, e->reader, (char *)(uintptr_t)e->name.at,
 				     span_of(e->row->value.data, e->row->value.len),
-				     e->row->changed });
+				     e->row->changed, e->row->time });
 	}
 }
 

@@ -86,6 +86,8 @@ static void send_op(struct restricted_request *q, Tm__Asker *expected)
 		ask_needs(p->ask, q->change.set_keep_deleted ? FEATURE_KEPT : FEATURE_ACCESS);
 		if (q->change.set_scope)
 			ask_needs(p->ask, FEATURE_LOGIN_SCOPES);
+		if (q->change.block_pauses)
+			ask_needs(p->ask, FEATURE_PAUSES);
 	}
 	op->asker = expected;
 	member_send_op(p->ask, q->done, p);

@@ -109,6 +109,7 @@ struct config {
 		const char *url; /* NULL: no reverse proxy is in front of it */
 		uint64_t session_ms;
 		uint64_t second_factor_roles; /* 1 << AccountRole */
+		uint64_t removable_factor_ms; /* 0: support removes no second factor */
 	} console;
 
 	struct {
@@ -124,6 +125,7 @@ struct config {
 		uint64_t iterations; /* of new SCRAM verifiers */
 		uint64_t min_password_length;
 		bool reject_weak_passwords;
+		bool notify_owner;
 		uint64_t failure_delay_ms;
 		uint64_t failure_delay_max_ms;
 		struct config_strings administrators, masters;

@@ -55,6 +55,10 @@ static const struct option rows[] = {
 	  .choices = role_choices, .preset = "[]", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "The roles whose accounts must set up a second factor before they can use the web "
 		 "console. It applies once the cluster is finalized, and not to tokens." },
+	{ "console.removable-factor-age", OPTION_DURATION, AT(console.removable_factor_ms),
+	  .max = UINT64_C(365) * 86400000, .preset = "0", .reloadable = true, .equal = EQUAL_VALUE,
+	  .doc = "While securing an account without a role, support may remove a second factor "
+		 "that is at most this old. With 0, only an operator can remove one." },
 	{ "console.session-time", OPTION_DURATION, AT(console.session_ms), .min = 1000,
 	  .max = UINT64_C(30) * 86400000, .preset = "8h", .reloadable = true,
 	  .doc = "Time after which a user of the web console must sign in again." },
@@ -100,6 +104,11 @@ static const struct option rows[] = {
 	  .doc = "Reject a new password that is the account's name, or is among the first 65,000 "
 		 "guesses as zxcvbn estimates them. Existing passwords and imported hashes are not "
 		 "checked." },
+	{ "auth.notify-owner", OPTION_BOOL, AT(auth.notify_owner), .preset = "false",
+	  .reloadable = true, .equal = EQUAL_VALUE,
+	  .doc = "Store a message in an account's INBOX when it gets a new forwarding address, "
+		 "application password or second factor, and when staff resets its password or "
+		 "removes its second factor." },
 	{ "auth.failure-delay", OPTION_DURATION, AT(auth.failure_delay_ms), .max = 60000,
 	  .preset = "1s", .reloadable = true,
 	  .doc = "Delay of a login after several failed ones; it doubles with each further "

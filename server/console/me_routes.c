@@ -22,6 +22,7 @@ static json_t *own_account_json(const struct request *r, json_t *account)
 					    "password_set",
 					    "password_set_by",
 					    "password_last_used",
+					    "paused",
 					    "forwarding" };
 	json_t *j = json_object(), *folder;
 	size_t at;
@@ -115,7 +116,7 @@ void me_post_secure(struct account_routes *a, struct request *r)
 		request_error(r, HTTP_BAD_REQUEST, "the new password must differ from the old one");
 	else if ((secret.password == NULL || account_secret_check(r, a->auth, &secret)) &&
 		 console_confirm_password(a, r, old, "the old password is wrong"))
-		secure_account(a, r, secret.password);
+		secure_account(a, r, secret.password, false);
 	json_decref(body);
 }
 

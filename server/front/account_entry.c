@@ -1,5 +1,7 @@
 #include "server/front/account_entry.h"
 
+#include "storage/base/entry_name.h"
+
 struct span account_entry(const Tm__MetadataList *all, const char *name)
 {
 	const Tm__ListedMetadata *own = all->n_mailboxes == 0 ? NULL : all->mailboxes[0];
@@ -8,6 +10,18 @@ struct span account_entry(const Tm__MetadataList *all, const char *name)
 		if (strcmp(own->entries[i]->name, name) == 0)
 			return span_of(own->entries[i]->value.data, own->entries[i]->value.len);
 	return (struct span){ 0 };
+}
+
+int64_t account_entry_time(const Tm__MetadataList *all, const char *name)
+{
+	const Tm__ListedMetadata *own = all->n_mailboxes == 0 ? NULL : all->mailboxes[0];
+	int64_t latest = 0;
+
+	for (size_t i = 0; own != NULL && i < own->n_entries; i++)
+		if (entry_name_is_within(own->entries[i]->name, name, 1) &&
+		    own->entries[i]->time > latest)
+			latest = own->entries[i]->time;
+	return latest;
 }
 
 void account_entry_set(struct arena *a, Tm__SetMetadata *set, const char *name, struct span value)

@@ -9,6 +9,8 @@
 
 /* Its value in the answer to a read of the account's own; empty if there is none. */
 struct span account_entry(const Tm__MetadataList *all, const char *name);
+/* Returns when it, or an entry directly below it, was last set, or 0 if that is unknown. */
+int64_t account_entry_time(const Tm__MetadataList *all, const char *name);
 /* One more change of `set`; both are copied. An empty value removes the entry. */
 void account_entry_set(struct arena *a, Tm__SetMetadata *set, const char *name, struct span value);
 

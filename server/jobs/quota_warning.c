@@ -1,14 +1,11 @@
 #include "server/jobs/quota_warning.h"
 
-#include "replication/router/upload.h"
-#include "server/auth/sender_rule.h"
 #include "server/config/config.h"
+#include "server/jobs/server_mail.h"
 #include "storage/base/account_filter.h"
-#include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/metrics.h"
-#include "storage/mail/mail_build.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -81,82 +78,24 @@ static char *expand(const char *template, const struct notice *n, uint32_t perce
 	return valid;
 }
 
-/* `mailbox` is ADDRESS or NAME <ADDRESS>. */
-static void put_mailbox(struct buf *out, const char *field, const char *mailbox)
+/* Returns NULL if the message cannot be stored. */
+static Tm__Append *warning_op(struct front *f, struct ask *a, const struct notice *n,
+			      uint32_t percent)
 {
-	char *name = g_strdup(mailbox), *address = strrchr(name, '<');
-	struct buf value = { 0 };
-
-	if (address == NULL) {
-		mail_put_address(&value, NULL, mailbox);
-	} else {
-		*address++ = '\0';
-		address[strcspn(address, ">")] = '\0';
-		(void)g_strstrip(g_strdelimit(name, "\"", ' '));
-		mail_put_address(&value, name[0] == '\0' ? NULL : name, address);
-	}
-	buf_putc(&value, '\0');
-	mail_field_raw(out, field, value.at);
-	buf_free(&value);
-	g_free(name);
-}
-
-static void put_addresses(struct buf *out, const struct config *c, const char *name)
-{
-	const char *domain = sender_domain_of(c, name);
-	char *postmaster = g_strdup_printf("Postmaster <postmaster@%s>", domain);
-	char *own = strchr(name, '@') != NULL ? g_strdup_printf("<%s>", name)
-					      : g_strdup_printf("<%s@%s>", name, domain);
-
-	put_mailbox(out, "From",
-		    c->quota_warnings.from != NULL ? c->quota_warnings.from : postmaster);
-	put_mailbox(out, "To", own);
-	g_free(own);
-	g_free(postmaster);
-}
-
-static void put_warning(struct buf *out, const struct config *c, const struct notice *n,
-			uint32_t percent)
-{
+	const struct config *c = front_config(f);
 	const char *own_subject = c->quota_warnings.subject, *own_text = c->quota_warnings.text;
 	char *subject = expand(own_subject != NULL ? own_subject : default_subject, n, percent,
 			       SUBJECT_MAX_BYTES);
 	char *text = expand(own_text != NULL ? own_text : default_text, n, percent, TEXT_MAX_BYTES);
-	struct mail_part *body = mail_part_new("text/plain");
+	const struct server_mail m = { .from = c->quota_warnings.from,
+				       .subject = g_strstrip(subject),
+				       .text = text,
+				       .rule = "the quota warning rule" };
+	Tm__Append *op = server_mail_op(f, a, n, &m);
 
-	put_addresses(out, c, n->name);
-	mail_field_text(out, "Subject", g_strstrip(subject));
-	mail_field_date(out, "Date", clock_real_seconds(), 0);
-	mail_field_message_id(out, c->hostname);
-	buf_puts(out, "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n");
-	mail_part_set_text(body, span_str(text));
-	mail_part_write(body, out);
 	g_free(text);
 	g_free(subject);
-}
-
-static void on_uploaded(void *data, Tm__Outcome outcome)
-{
-	*(bool *)data = outcome == TM__OUTCOME__DONE;
-}
-
-/* Returns the message in the arena. It is small, so the upload parses it and ends immediately. */
-static Tm__AppendMessage *parse_warning(struct front *f, const char *account, struct span text,
-					struct arena *arena)
-{
-	bool is_parsed = false;
-	const struct upload_owner owner = { .data = &is_parsed, .stored = on_uploaded };
-	struct upload *u = upload_begin(front_router(f), account, text.bytes, false, &owner);
-	Tm__AppendMessage m = TM__APPEND_MESSAGE__INIT;
-
-	(void)upload_put(u, text);
-	upload_finish(u);
-	if (is_parsed)
-		upload_fill(u, arena, &m);
-	Tm__AppendMessage *copy = is_parsed ? arena_copy_message(arena, &m.base) : NULL;
-
-	upload_drop(&u);
-	return copy;
+	return op;
 }
 
 /* ---- the op ---- */
@@ -180,42 +119,21 @@ static void on_stored(void *data, struct ask *a, const Tm__OpResult *r)
 		sweep_on_op(w->sweep, a, r);
 }
 
-static Tm__Visitor *warning_as_visitor(struct arena *arena)
-{
-	Tm__Visitor *who = arena_alloc(arena, sizeof(*who));
-
-	tm__visitor__init(who);
-	who->service = arena_strdup(arena, span_str("rule"));
-	who->program = arena_strdup(arena, span_str("the quota warning rule"));
-	who->once = true;
-	return who;
-}
-
 /* Returns false if no op was sent. */
 static bool send_warning(struct warning like, struct ask *a, const struct notice *n)
 {
 	struct arena *arena = ask_arena(a);
-	struct buf text = { 0 };
 
 	assert(like.percent > 0);
-	put_warning(&text, front_config(like.front), n, like.percent);
-	Tm__AppendMessage *m = parse_warning(like.front, n->account, buf_span(&text), arena);
+	Tm__Append *op = warning_op(like.front, a, n, like.percent);
 
-	buf_free(&text);
-	if (m == NULL)
+	if (op == NULL)
 		return false;
-	Tm__Op *op = ask_op(a, n->account, TM__OP__WHAT_APPEND);
 	struct warning *w = arena_alloc(arena, sizeof(*w));
 
 	*w = like;
 	w->name = arena_strdup(arena, span_str(n->name));
-	op->account_id = n->account_id.v;
-	op->append->name = arena_strdup(arena, span_str("INBOX"));
-	op->append->messages = arena_alloc(arena, sizeof(Tm__AppendMessage *));
-	op->append->messages[op->append->n_messages++] = m;
-	op->append->quota_warning = w->percent;
-	if (router_remembers(front_router(w->front)))
-		op->who = warning_as_visitor(arena);
+	op->quota_warning = w->percent;
 	ask_send_op(a, on_stored, w);
 	return true;
 }

@@ -27,7 +27,7 @@ static const char *verb_of(const char *action)
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
 		if (strcmp(verbs[i].action, action) == 0)
 			return verbs[i].verb;
-	return action;
+	return strcmp(action, "withhold") == 0 ? "paused: no message sent" : action;
 }
 
 static bool is_store(const Tm__SieveStep *s)

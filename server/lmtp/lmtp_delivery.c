@@ -16,6 +16,7 @@
 #include "storage/base/arena.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/base/pause.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -39,6 +40,7 @@ struct lmtp_recipient {
 	char *account; /* its key */
 	char *name;
 	bool is_suspended;
+	uint32_t paused;
 	account_id account_id;
 	char *folder; /* NULL: INBOX */
 	unsigned names;
@@ -121,6 +123,7 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address,
 	r->name = must_strdup(span_str(account->name));
 	r->account_id = account->id;
 	r->is_suspended = account->row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
+	r->paused = pause_in_force(account->row);
 	r->report = (struct lmtp_report){ .account = r->account,
 					  .account_id = account->id,
 					  .address = r->address };
@@ -310,6 +313,7 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 					       .account = r->account,
 					       .name = r->name,
 					       .is_suspended = r->is_suspended,
+					       .paused = r->paused,
 					       .account_id = r->account_id,
 					       .folder = r->folder,
 					       .names = r->names,

@@ -29,6 +29,7 @@
 #include "server/lmtp/lmtp_store.h"
 #include "server/sieve/account_memory.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/pause.h"
 #include "storage/base/special_use.h"
 
 #include <assert.h>
@@ -357,11 +358,27 @@ static void end_forwarding(struct filter *f)
 	buf_free(&to);
 }
 
+/* Reports what a pause has prevented. The message of a paused redirect is kept instead. */
+static void apply_pauses(struct filter *f)
+{
+	for (size_t i = 0; i < f->answer->n_withheld; i++) {
+		const Tm__SieveMail *m = f->answer->withheld[i];
+		char *text = g_strconcat(m->recipients[0], ": sending by filters is paused", NULL);
+
+		lmtp_seen(f->o.front, f->o.report, "not-sent", text);
+		g_free(text);
+		f->must_keep = f->must_keep || m->redirected;
+	}
+	if ((f->o.paused & PAUSE_FORWARDING) != 0 && f->o.own->forwarding.count > 0)
+		lmtp_seen(f->o.front, f->o.report, "not-forwarded", "the forwarding is paused");
+}
+
 static void store_all(struct filter *f)
 {
 	const Tm__SieveAnswer *a = f->answer;
 
 	if (a != NULL) {
+		apply_pauses(f);
 		log_result(f);
 		decide(f);
 		end_forwarding(f);
@@ -700,13 +717,14 @@ static void run(struct filter *f)
 		all[q.n_scripts++] = &own;
 	for (size_t i = 0; i < after; i++)
 		all[q.n_scripts++] = c->global->at[before + i];
-	if (f->o.own->away != NULL) {
+	if (f->o.own->away != NULL && (f->o.paused & PAUSE_VACATION) == 0) {
 		away.text =
 			(ProtobufCBinaryData){ strlen(f->o.own->away), (uint8_t *)f->o.own->away };
 		q.away = &away;
 	}
 	q.forward_to = (char **)(uintptr_t)f->o.own->forwarding.to;
-	q.n_forward_to = f->o.own->forwarding.count;
+	q.n_forward_to = (f->o.paused & PAUSE_FORWARDING) != 0 ? 0 : f->o.own->forwarding.count;
+	q.pauses_scripts = (f->o.paused & PAUSE_FILTERS) != 0;
 	q.sender = c->sender;
 	q.client_name = c->client_name;
 	q.client_address = c->client_address;

@@ -72,6 +72,7 @@ struct lmtp_filter_options {
 	const char *name;           /* its current name */
 	account_id account_id;
 	bool is_suspended;  /* its domain is */
+	uint32_t paused;    /* bits of enum pause */
 	const char *folder; /* of the address; NULL: INBOX */
 	unsigned names;     /* enum name_style, in the scripts */
 	const struct lmtp_script *own;

@@ -1,6 +1,7 @@
-/* server_notices.c: connects the leader's notices to quota warnings, spam learning and web push. */
+/* server_notices.c: connects the leader's notices to messages for users, spam learning and push. */
 #include "server/jmap/pusher.h"
 #include "server/jobs/quota_warning.h"
+#include "server/jobs/security_notice.h"
 #include "server/main/server_private.h"
 #include "server/push/push_sender.h"
 #include "server/spam/spam_learner.h"
@@ -59,6 +60,7 @@ void server_on_notice(void *server, struct loop *l, const struct notice *n)
 
 	switch (n->kind) {
 	case NOTICE_QUOTA: quota_warning_send(front_of(l), n); break;
+	case NOTICE_SECURITY: security_notice_send(front_of(l), n); break;
 	case NOTICE_SPAM:
 	case NOTICE_HAM:
 		if (s->learner != NULL)

@@ -8,6 +8,9 @@ bool answer_makes_sense(const Tm__SieveAnswer *a, size_t files)
 		if (m->text == 0 || m->text > files || m->n_recipients == 0)
 			return false;
 	}
+	for (size_t i = 0; i < a->n_withheld; i++)
+		if (a->withheld[i]->n_recipients == 0)
+			return false;
 	for (size_t i = 0; i < a->n_stores; i++)
 		if (a->stores[i]->text > files)
 			return false;

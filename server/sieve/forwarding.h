@@ -13,8 +13,6 @@
 #include "storage/base/buf.h"
 #include "storage/base/entry_name.h"
 
-#define ENTRY_FORWARDING ENTRY_SENDING "/forwarding"
-
 enum { FORWARDING_TARGETS_MAX = 4 };
 
 struct mail_forwarding {

@@ -43,6 +43,7 @@
 #define ENTRY_ADDRESSES   ENTRY_SENDING "/addresses"
 #define ENTRY_SUBMISSIONS ENTRY_SENDING "/submission"
 #define ENTRY_SUBMITTED   ENTRY_SENDING "/count"
+#define ENTRY_FORWARDING  ENTRY_SENDING "/forwarding" /* server/sieve/forwarding.h */
 
 /* Begins all that `tidemark import` notes, at mailboxes and at the account. */
 #define ENTRY_IMPORT "/private/vendor/tidemark/import"

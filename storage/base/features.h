@@ -92,6 +92,7 @@ enum feature {
 	FEATURE_STANDBY_REPAIR = 11,   /* the standby supplies chunks that the main site has lost */
 	FEATURE_LOGIN_SCOPES = 11,     /* logins can be limited to sending, or to all else */
 	FEATURE_RESTORE_SETTINGS = 11, /* one op restores all settings of an account or a domain */
+	FEATURE_PAUSES = 11,           /* securing pauses what an intruder may have left */
 	FEATURE_COMPRESSED_BODIES = 11,  /* bulk/ has compressed files */
 	FEATURE_PARTITIONED_TABLES = 11, /* the tables of state/ have partitioned indexes */
 	PROTOCOL_NEWEST = 11,            /* the highest version above */

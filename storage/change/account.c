@@ -488,7 +488,7 @@ unsigned account_gives(const struct account *a, const char *identifier, uint64_t
 		for (size_t i = 0; row != NULL && i < row->n_entries; i++)
 			if (strcmp(row->entries[i]->identifier, identifier) == 0 &&
 			    row->entries[i]->account == account)
-				all |= row->entries[i]->rights;
+				all |= row->entries[i]->rights | row->entries[i]->paused;
 	}
 	return all;
 }

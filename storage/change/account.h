@@ -181,8 +181,8 @@ void account_subscribe(struct account *a, const char *name, bool on);
 void account_decline(struct account *a, const char *name, bool on);
 /* NULL: it is forgotten. */
 void account_note_share(struct account *a, const char *owner, const Tm__ShareRow *row);
-/* What this identifier may do with the account's mailboxes, all together; `account`: its number, if
- * it is an account. */
+/* What this identifier may do with the account's mailboxes, all together, including paused
+ * rights; `account`: its number, if it is an account. */
 unsigned account_gives(const struct account *a, const char *identifier, uint64_t account);
 void mailbox_set_rights(struct mailbox *m, const Tm__RightsRow *row); /* NULL: none */
 

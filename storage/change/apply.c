@@ -157,7 +157,7 @@ static int change_metadata(struct account *a, const Tm__MetadataChanged *r)
 				     &(struct metadata_entry){
 					     e->mailbox, e->reader, e->name,
 					     span_of(e->row->value.data, e->row->value.len),
-					     e->row->changed });
+					     e->row->changed, e->row->time });
 		else
 			metadata_remove(a->metadata, e->mailbox, e->reader, e->name);
 	}

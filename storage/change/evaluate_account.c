@@ -10,6 +10,8 @@
 #include "storage/change/evaluate_restore.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
+#include "storage/change/pauses.h"
+#include "storage/change/second_factor.h"
 
 #include <string.h>
 
@@ -156,6 +158,8 @@ static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 {
 	if (op->set_blocked)
 		row->blocked = op->blocked;
+	if (op->set_block_pauses || row->blocked[0] == '\0')
+		row->block_pauses = op->block_pauses && row->blocked[0] != '\0';
 	if (op->set_networks) {
 		row->n_networks = op->n_networks;
 		row->networks = op->networks;
@@ -178,6 +182,30 @@ static void change_pace(Tm__AccountRow *row, const Tm__ChangeAccount *op)
 		row->traffic_max = op->traffic_max;
 }
 
+static Tm__Outcome remove_factor(const struct evaluation *e, Tm__AccountRow *row, int64_t max_age)
+{
+	if (row->second_factor == NULL)
+		return TM__OUTCOME__GONE;
+	if (max_age != 0 && (row->role != TM__ACCOUNT_ROLE__ROLE_USER ||
+			     e->now - row->second_factor->created > max_age))
+		return TM__OUTCOME__NO_PERMISSION;
+	row->second_factor = NULL;
+	row->access_version++;
+	return TM__OUTCOME__DONE;
+}
+
+/* Does what securing adds to the change of the credentials. */
+static Tm__Outcome secure_settings(struct evaluation *e, const struct account *a,
+				   Tm__AccountRow *row, const Tm__ChangeAccount *op)
+{
+	if (row->second_factor != NULL)
+		second_factor_unlock(row->second_factor);
+	e->result->has_paused = eval_knows(e, FEATURE_PAUSES);
+	if (e->result->has_paused)
+		row->paused = pauses_due(a);
+	return op->remove_factor ? remove_factor(e, row, op->factor_max_age) : TM__OUTCOME__DONE;
+}
+
 enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAccount *op)
 {
 	struct account *a;
@@ -190,6 +218,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	    (logins_op_has_scope(e->op) && !eval_knows(e, FEATURE_LOGIN_SCOPES)) ||
 	    (op->set_role && !eval_knows(e, FEATURE_ROLES)) ||
 	    (op->secure && !eval_knows(e, FEATURE_CREDENTIALS)) ||
+	    ((op->remove_factor || op->block_pauses) && !eval_knows(e, FEATURE_PAUSES)) ||
 	    (op->set_names && !eval_knows(e, FEATURE_NAMES)) ||
 	    (op->set_keep_deleted && !eval_knows(e, FEATURE_KEPT)) ||
 	    ((op->set_commands_max || op->set_traffic_max) && !eval_knows(e, FEATURE_PACE)) ||
@@ -224,6 +253,8 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		revocation = logins_revoked_by(op);
 		if (outcome == TM__OUTCOME__DONE && eval_knows(e, FEATURE_CREDENTIALS))
 			logins_record_creator(row, op, e->now);
+		if (outcome == TM__OUTCOME__DONE && op->secure)
+			outcome = secure_settings(e, a, row, op);
 	}
 	if (outcome != TM__OUTCOME__DONE)
 		return evaluated(e, outcome, NULL);

@@ -370,6 +370,7 @@ static bool has_room(const struct append *a)
 	count_freed(a, &more);
 	return eval_new_notes_fit(a->e, a->mailbox, &a->notes) &&
 	       (a->e->imports || a->op->quota_warning != 0 ||
+		(a->op->security_notice && eval_has_slack(a->e, a->account)) ||
 		eval_has_room(a->e, a->account, &more));
 }
 

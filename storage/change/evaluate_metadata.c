@@ -6,6 +6,7 @@
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
 #include "storage/change/own.h"
+#include "storage/change/pauses.h"
 #include "storage/change/rights.h"
 
 #include <assert.h>
@@ -83,6 +84,7 @@ static Tm__MetadataRow *new_row(struct evaluation *e, struct span value, uint64_
 	tm__metadata_row__init(row);
 	row->value = eval_copy_bytes(e, value);
 	row->changed = changed;
+	row->time = eval_knows(e, FEATURE_PAUSES) ? e->now : 0;
 	return row;
 }
 
@@ -319,6 +321,8 @@ static enum evaluated set_metadata(struct setting *s)
 			return rc;
 		eval_set_seen(e, s->mailbox, s->own_seen, !s->seen->remove);
 	}
+	if (s->mailbox == NULL)
+		pauses_end_replaced(e, s->account, s->op);
 	if (s->out->n_entries == 0 && s->out->mailbox == NULL)
 		return done(s); /* all of it is so already */
 	s->out->usage = eval_next_listseq(e, s->account);

@@ -130,6 +130,8 @@ Tm__PartitionRow *eval_partition_row(struct evaluation *e);
 
 /* May it have so much more of each? False: the answer is said. */
 bool eval_has_room(struct evaluation *e, const struct account *a, const struct quota *more);
+/* Returns whether the account is within its quota, or exceeds it by only a few small messages. */
+bool eval_has_slack(const struct evaluation *e, const struct account *a);
 /* May it take so much more of the disk, beside its mail or for it (waste.h)? */
 bool eval_may_waste(struct evaluation *e, struct account *a, uint64_t bytes);
 /* It does, and no message has it. */
@@ -152,6 +154,8 @@ enum evaluated eval_own_mailbox(struct evaluation *e, uint64_t id, struct mailbo
 enum evaluated eval_pages(struct evaluation *e, struct mailbox *m);
 /* What who asks may do with it: bits of enum right. */
 unsigned eval_rights(const struct evaluation *e, const struct mailbox *m);
+/* Replaces the rights of a loaded mailbox, as a record. `row` is in the arena, or NULL. */
+void eval_replace_rights(struct evaluation *e, struct mailbox *m, Tm__RightsRow *row);
 /* May the account share `more` mailboxes, at least one? False: the answer is said. */
 bool eval_may_share_more(struct evaluation *e, const struct account *a, size_t more);
 /* Has the caller all of `needs`? False: the answer is said; a caller who may not look it up is

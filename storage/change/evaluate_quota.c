@@ -34,6 +34,19 @@ bool eval_has_room(struct evaluation *e, const struct account *a, const struct q
 	return true;
 }
 
+bool eval_has_slack(const struct evaluation *e, const struct account *a)
+{
+	static const uint64_t slack[] = {
+		[QUOTA_BYTES] = 100 * UINT64_C(1024), [QUOTA_MESSAGES] = 100
+	};
+	struct quota q = quota_in_force(&a->quota, e->presets);
+
+	for (enum quota_resource r = 0; r < G_N_ELEMENTS(slack); r++)
+		if (used(a, r) > q.limit[r] && used(a, r) - q.limit[r] >= slack[r])
+			return false;
+	return true;
+}
+
 bool eval_may_waste(struct evaluation *e, struct account *a, uint64_t bytes)
 {
 	struct quota q = quota_in_force(&a->quota, e->presets);

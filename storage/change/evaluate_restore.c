@@ -4,14 +4,19 @@
 
 #include <string.h>
 
+/* This must equal CLOSED in ops/python/tidemark/backup/account_settings.py. */
+static char closed_reason[] = "This account is being restored";
+
 void restore_close_account(Tm__AccountRow *row, char *origin)
 {
-	/* This must equal CLOSED in ops/python/tidemark/backup/account_settings.py. */
-	static char reason[] = "This account is being restored";
-
 	row->origin = origin;
 	row->restoring = true;
-	row->blocked = reason;
+	row->blocked = closed_reason;
+}
+
+bool restore_is_unfinished(const Tm__AccountRow *row)
+{
+	return g_str_has_prefix(row->blocked, closed_reason);
 }
 
 /* RV2 */

@@ -67,6 +67,23 @@ static bool is_noted(const struct account *a, const Tm__SetRights *op)
 	       account_gives(a, op->entry->identifier, op->entry->account) != 0;
 }
 
+void eval_replace_rights(struct evaluation *e, struct mailbox *m, Tm__RightsRow *row)
+{
+	struct account *a = m->account;
+	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_RIGHTS_CHANGED);
+	Tm__RightsChanged *c = r->rights_changed;
+	struct mailbox_counters counters = mailbox_now(m)->counters;
+
+	(void)eval_next_modseq(e, a, &counters); /* so that those who watch it ask */
+	c->account = a->id.v;
+	c->mailbox = m->id.v;
+	c->row = row;
+	c->counters = eval_counters(e, &counters);
+	c->usage = eval_next_listseq(e, a);
+	eval_touch_account(e, a, true);
+	eval_add(e, r);
+}
+
 enum evaluated evaluate_set_rights(struct evaluation *e, const Tm__SetRights *op)
 {
 	struct account *a;
@@ -89,7 +106,8 @@ enum evaluated evaluate_set_rights(struct evaluation *e, const Tm__SetRights *op
 	if (rc != EVALUATED)
 		return rc;
 
-	Tm__RightsRow *row = rights_set(m->rights, op, e->arena);
+	Tm__RightsRow *row =
+		rights_set(m->rights, op, eval_knows(e, FEATURE_PAUSES) ? e->now : 0, e->arena);
 	if (row_bytes(row) > RIGHTS_MAX_BYTES && row_bytes(row) > row_bytes(m->rights))
 		return evaluated(e, TM__OUTCOME__LIMIT,
 				 "The mailbox's access control list is too large");
@@ -105,19 +123,8 @@ enum evaluated evaluate_set_rights(struct evaluation *e, const Tm__SetRights *op
 	if (rc != EVALUATED || e->result->outcome != TM__OUTCOME__DONE)
 		return rc;
 
-	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_RIGHTS_CHANGED);
-	Tm__RightsChanged *c = r->rights_changed;
-	struct mailbox_counters counters = mailbox_now(m)->counters;
-
-	(void)eval_next_modseq(e, a, &counters); /* so that those who watch it ask */
-	c->account = a->id.v;
-	c->mailbox = m->id.v;
-	c->row = row;
-	c->counters = eval_counters(e, &counters);
-	c->usage = eval_next_listseq(e, a);
-	eval_touch_account(e, a, true);
-	eval_add(e, r);
-	eval_set_seen(e, m, own, counters.seen_chosen);
+	eval_replace_rights(e, m, row);
+	eval_set_seen(e, m, own, mailbox_now(m)->counters.seen_chosen);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 

@@ -17,6 +17,7 @@ struct metadata_entry {
 	char *name; /* lower case */
 	struct span value;
 	uint64_t changed; /* the account's listseq after the op that set it */
+	int64_t time;     /* as in MetadataRow */
 };
 
 struct metadata; /* opaque; NULL: none, which all functions take */

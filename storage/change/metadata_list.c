@@ -29,8 +29,8 @@ static bool is_asked(const struct listing *l, const char *name)
 	return r->n_entries == 0;
 }
 
-static void add_entry(const struct listing *l, Tm__ListedMetadata *to, const char *name,
-		      struct span value, uint64_t changed)
+static Tm__ListedEntry *add_entry(const struct listing *l, Tm__ListedMetadata *to, const char *name,
+				  struct span value, uint64_t changed)
 {
 	Tm__ListedEntry *e = arena_alloc(l->arena, sizeof(*e));
 
@@ -40,6 +40,7 @@ static void add_entry(const struct listing *l, Tm__ListedMetadata *to, const cha
 	if (!l->request->names_only)
 		e->value = (ProtobufCBinaryData){ value.bytes, (uint8_t *)(uintptr_t)value.at };
 	to->entries[to->n_entries++] = e;
+	return e;
 }
 
 /* Computed from the mailbox's row (RFC 6154 4). */
@@ -87,7 +88,7 @@ static void add_mailbox(struct listing *l, const struct mailbox *m)
 	add_seen(l, to, m);
 	while ((e = metadata_next(&w)) != NULL && e->mailbox == id)
 		if (e->reader == READER_OWNER && is_asked(l, e->name))
-			add_entry(l, to, e->name, e->value, e->changed);
+			add_entry(l, to, e->name, e->value, e->changed)->time = e->time;
 	l->list->mailboxes[l->list->n_mailboxes++] = to;
 }
 

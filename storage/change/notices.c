@@ -3,6 +3,7 @@
 #include "storage/base/account_row.h"
 #include "storage/base/flag_bits.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_restore.h"
 
 static struct notice notice_of(const struct account *a, enum notice_kind kind)
 {
@@ -102,6 +103,91 @@ static void add_arrived(struct evaluation *e, const struct account *a, const Tm_
 	add_transfer(e, source_use, &n, a);
 }
 
+/* ---- security ---- */
+
+/* An import or a restore keeps the UIDs only in an INBOX that has never had a message. */
+static bool has_owner_to_notify(const struct account *a, const Tm__Op *op)
+{
+	const struct mailbox *inbox = account_mailbox_named(a, "INBOX");
+
+	return inbox != NULL && !restore_is_unfinished(a->row) &&
+	       (op->asker != NULL || a->row->last_login != 0 ||
+		mailbox_now(inbox)->counters.uidnext > 1);
+}
+
+static void add_security(struct evaluation *e, enum security_event event, const char *detail)
+{
+	const struct account *a = accounts_find(e->accounts, e->op->account);
+
+	if (!has_owner_to_notify(a, e->op))
+		return;
+	struct notice n = notice_of(a, NOTICE_SECURITY);
+
+	n.event = event;
+	n.detail = detail == NULL ? NULL : eval_strdup(e, detail);
+	add_notice(e, &n);
+}
+
+static char **lines_of(struct span value)
+{
+	char *text = g_strndup(value.bytes == 0 ? "" : value.at, value.bytes);
+	char **lines = g_strsplit(text, "\n", -1);
+
+	g_free(text);
+	return lines;
+}
+
+/* Each line of the annotation after the first is an address. */
+static void add_forwarding(struct evaluation *e, const Tm__SetMetadataEntry *to)
+{
+	const struct account *a = accounts_find(e->accounts, e->op->account);
+	const struct metadata_entry *old = metadata_find(a->metadata, 0, READER_OWNER, to->name);
+	char **before = lines_of(old == NULL ? span_str("") : old->value);
+	char **after = lines_of(span_of(to->value.data, to->value.len));
+	GString *added = g_string_new("");
+
+	for (size_t i = 1; i < g_strv_length(after); i++)
+		if (!g_strv_contains((const char *const *)before, after[i]))
+			g_string_append_printf(added, "%s%s", added->len > 0 ? ", " : "", after[i]);
+	if (added->len > 0)
+		add_security(e, SECURITY_FORWARDING, added->str);
+	(void)g_string_free(added, TRUE);
+	g_strfreev(after);
+	g_strfreev(before);
+}
+
+static void add_credential(struct evaluation *e, const Tm__ChangeAccount *op)
+{
+	if (op->app_password != NULL && !op->used && op->app_password->hash[0] != '\0')
+		add_security(e, SECURITY_APP_PASSWORD, op->app_password->name);
+	else if (op->audit != NULL && op->audit->kind == TM__AUDIT_ENTRY__KIND__RESET)
+		add_security(e, op->secure ? SECURITY_SECURED : SECURITY_PASSWORD_RESET, NULL);
+	if (op->remove_factor)
+		add_security(e, SECURITY_FACTOR_REMOVED, NULL);
+}
+
+static void add_factor(struct evaluation *e, const Tm__ChangeFactor *op)
+{
+	if (op->action == TM__CHANGE_FACTOR__ACTION__ENABLE)
+		add_security(e, SECURITY_FACTOR_ADDED, NULL);
+	else if (op->action == TM__CHANGE_FACTOR__ACTION__REMOVE && op->by_operator)
+		add_security(e, SECURITY_FACTOR_REMOVED, NULL);
+}
+
+/* The op has records, so it has made its change. Memory still has the earlier settings. */
+static void collect_security(struct evaluation *e, const Tm__Op *op)
+{
+	if (op->what_case == TM__OP__WHAT_CHANGE_ACCOUNT)
+		add_credential(e, op->change_account);
+	if (op->what_case == TM__OP__WHAT_CHANGE_FACTOR)
+		add_factor(e, op->change_factor);
+	if (op->what_case != TM__OP__WHAT_SET_METADATA || op->set_metadata->mailbox[0] != '\0')
+		return;
+	for (size_t i = 0; i < op->set_metadata->n_entries; i++)
+		if (strcmp(op->set_metadata->entries[i]->name, ENTRY_FORWARDING) == 0)
+			add_forwarding(e, op->set_metadata->entries[i]);
+}
+
 /* ---- an op's records ---- */
 
 static bool may_fill_account(const Tm__Record *r)
@@ -116,6 +202,8 @@ void notices_collect(struct evaluation *e)
 {
 	unsigned first = 0;
 
+	if (e->record_count > 0)
+		collect_security(e, e->op);
 	while (first < e->record_count && !may_fill_account(e->records[first]))
 		first++;
 	const struct account *a =

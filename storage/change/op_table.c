@@ -12,6 +12,7 @@
 #include "storage/change/evaluate_receipt.h"
 #include "storage/change/evaluate_restore.h"
 #include "storage/change/evaluate_sending.h"
+#include "storage/change/pauses.h"
 
 #include <stdlib.h>
 
@@ -149,6 +150,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_change_names(e, op->change_names)) \
 	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, !op->change_factor->by_operator, NO_STEP, \
 	  evaluate_change_factor(e, op->change_factor)) \
+	X(CHANGE_PAUSE, OP_OWNER_ONLY, false, op->change_pause->pause_shares, NO_STEP, \
+	  evaluate_change_pause(e, op->change_pause)) \
 	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, \
 	  evaluate_end_session(e, op->end_session)) \
 	X(PUT_NAME, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_name(e, op->put_name)) \

@@ -55,12 +55,14 @@ Tm__RightsRow *rights_copy(const Tm__RightsRow *row, struct arena *a)
 	return row == NULL ? NULL : arena_copy_message(a, &row->base);
 }
 
-Tm__RightsRow *rights_set(const Tm__RightsRow *row, const Tm__SetRights *op, struct arena *a)
+Tm__RightsRow *rights_set(const Tm__RightsRow *row, const Tm__SetRights *op, int64_t now,
+			  struct arena *a)
 {
 	size_t count = row == NULL ? 0 : row->n_entries;
 	Tm__RightsRow *out = arena_alloc(a, sizeof(*out));
 	Tm__RightsEntry *mine = arena_alloc(a, sizeof(*mine));
-	unsigned before = 0;
+	static const Tm__RightsEntry none = TM__RIGHTS_ENTRY__INIT;
+	const Tm__RightsEntry *before = &none;
 
 	tm__rights_row__init(out);
 	out->entries = arena_alloc(a, (count + 1) * sizeof(*out->entries));
@@ -70,10 +72,12 @@ Tm__RightsRow *rights_set(const Tm__RightsRow *row, const Tm__SetRights *op, str
 		if (strcmp(e->identifier, op->entry->identifier) != 0)
 			out->entries[out->n_entries++] = e;
 		else if (e->account == op->entry->account) /* else the name is another's by now */
-			before = e->rights;
+			before = e;
 	}
 	*mine = *op->entry;
-	mine->rights = after(before, op);
+	mine->rights = after(before->rights, op);
+	mine->paused = 0;
+	mine->time = mine->rights == before->rights ? before->time : now;
 	if (mine->rights != 0)
 		out->entries[out->n_entries++] = mine;
 	/* The mailbox's own row may go before this one is applied. */

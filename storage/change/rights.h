@@ -23,9 +23,10 @@ static inline bool asker_is_guest(const Tm__Asker *who)
 /* Bits of enum right; `row` may be NULL. */
 unsigned rights_of(const Tm__RightsRow *row, const Tm__Asker *who);
 
-/* The row after SetRights, in the arena; entries that grant nothing are left out. NULL: it has none
- * left. */
-Tm__RightsRow *rights_set(const Tm__RightsRow *row, const Tm__SetRights *op, struct arena *a);
+/* The row after SetRights, in the arena; NULL if it has no entry left. The op's entry is left out
+ * if it grants nothing, and gets the time `now` if its rights change. */
+Tm__RightsRow *rights_set(const Tm__RightsRow *row, const Tm__SetRights *op, int64_t now,
+			  struct arena *a);
 
 /* In the arena. Accepts NULL. */
 Tm__RightsRow *rights_copy(const Tm__RightsRow *row, struct arena *a);

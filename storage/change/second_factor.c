@@ -68,6 +68,12 @@ static Tm__CodeVerdict use_totp_code(Tm__SecondFactor *f, const char *code, int6
 	return TM__CODE_VERDICT__CODE_ACCEPTED;
 }
 
+void second_factor_unlock(Tm__SecondFactor *f)
+{
+	f->failures = 0;
+	f->locked_until = 0;
+}
+
 Tm__CodeVerdict second_factor_check(Tm__SecondFactor *f, const char *code, int64_t now)
 {
 	Tm__CodeVerdict verdict = TM__CODE_VERDICT__CODE_UNKNOWN;
@@ -76,9 +82,7 @@ Tm__CodeVerdict second_factor_check(Tm__SecondFactor *f, const char *code, int64
 		verdict = use_totp_code(f, code, now);
 	else if (use_recovery_code(&f->recovery_hashes, code))
 		verdict = TM__CODE_VERDICT__CODE_ACCEPTED;
-	if (verdict == TM__CODE_VERDICT__CODE_ACCEPTED) {
-		f->failures = 0;
-		f->locked_until = 0;
-	}
+	if (verdict == TM__CODE_VERDICT__CODE_ACCEPTED)
+		second_factor_unlock(f);
 	return verdict;
 }

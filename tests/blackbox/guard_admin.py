@@ -18,6 +18,8 @@ SECOND_FACTOR = {"secret": "A" * 27 + "=", "recovery_hashes": ""}
 SECURE = "POST /accounts/{name}/secure"
 SETTINGS = "PUT /accounts/{name}/settings"
 GUEST = "share-guest@" + DOMAIN
+CONFIRMATIONS = ("DELETE /accounts/{name}/pauses/{setting}",
+                 "DELETE /accounts/{name}/share-pauses/{id}")
 
 # Valid bodies for the routes that need one. None of them changes the cluster.
 FORWARD = "PUT /accounts/{name}/forwarding"
@@ -68,7 +70,8 @@ def read_routes():
 ROUTES = read_routes()
 # A domain token gets 403 for these routes while the operator restricts the account.
 REFUSED_IF_BLOCKED = {FORWARD, "DELETE /accounts/{name}", "PUT /accounts/{name}/access",
-                      "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import", RENAME}
+                      "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import", RENAME,
+                      *CONFIRMATIONS}
 REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/import"}
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
 REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
@@ -81,7 +84,8 @@ def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
     route = route.replace("shares/{id}", "shares/" + GUEST)
     return route.format(name=name, app="old", script="mine", id=1, token="none", host="none",
-                        folder="INBOX", domain=name.rpartition("@")[2]).split(" ", 1)
+                        folder="INBOX", setting="filters",
+                        domain=name.rpartition("@")[2]).split(" ", 1)
 
 
 def request(site, route, scope, name, body=None):

@@ -146,6 +146,7 @@ def test_what_the_intruder_left_is_shown_and_removed(site):
     left = json.loads(tool(site, "account", "review", user.name, "--stop-forwarding", "--json",
                            "--stop-filters", "--stop-vacation", "--unshare", guest.name))
     assert [script["active"] for script in left.pop("filters")] == [False]
+    assert left.pop("paused") == ["filters"]
     assert not any(left.values()) and not guest.imap('LIST "" "Other Users/*"').all("LIST")
     console(site).login(user.name).call("DELETE", "/me/filters/mine")
     assert user.get()["scripts"] == []
@@ -162,7 +163,7 @@ def test_hidden_copies_and_automatic_deletion_are_shown_and_stopped(site):
     user.imap("CREATE a/b", *('SETMETADATA %s (%s "%d")' % (folder, keep, days)
                               for folder, days in (("INBOX", 1), ("Trash", 0), ("a/b", 9))))
     shown = tool(site, "account", "review", user.name)
-    for text in ("copies go to spy@x.example", "replies go to re@x.example", "INBOX after 1 day ",
+    for text in ("copies go to spy@x.example", "replies go to re@x.example", "INBOX after 1 day,",
                  "a/b after 9 days"):
         assert text in shown
     own = console(site).login(user.name)

@@ -64,7 +64,7 @@ def pages(panel):
 def filled(path, name=ANN):
     name = ALIAS if name == ANN and path.startswith("/aliases/") else name
     return path.format(name=quote(name), app="phone", script="main", id="1", token="none",
-                       domain="example.org", host="none", folder="INBOX")
+                       setting="filters", domain="example.org", host="none", folder="INBOX")
 
 
 def test_answers_are_as_described(far, panels, ann):

@@ -263,6 +263,8 @@ SUPPORT_CHANGES = {
     "POST /accounts/{name}/secure", "DELETE /accounts/{name}/active-filter",
     "DELETE /accounts/{name}/filters/{script}", "DELETE /accounts/{name}/shares/{id}",
     "DELETE /accounts/{name}/identity-addresses/{id}", "DELETE /accounts/{name}/retention/{folder}",
+    "DELETE /accounts/{name}/identity-signatures/{id}", "DELETE /accounts/{name}/pauses/{setting}",
+    "DELETE /accounts/{name}/share-pauses/{id}",
     "DELETE /accounts/{name}/sending", "DELETE /domains/{domain}/sending",
     "POST /accounts", "PUT /accounts/{name}", "PUT /accounts/{name}/access",
     "PUT /accounts/{name}/addresses", "POST /accounts/{name}/kick", "PUT /accounts/{name}/quota",

@@ -198,7 +198,7 @@ def test_a_new_server_forwards_through_postfix(initialized):
             "PUT", "/me/forwarding", {"to": [to], "keep_copy": False})
     for n, name in enumerate([joe] * 5 + [ping]):
         postfix.send([name], simple_mail(str(n), to=name))
-    wait_until(lambda: [a["messages"] for a in s.admin.list()] == [2, 1, 0])
+    wait_until(lambda: [a["messages"] for a in s.admin.list()] == [3, 2, 1])  # with their notices
     postfix.drain()
     assert [mail.recipients for mail in postfix.sink.take()] == [[FAR]] * 3
     assert "limit on forwarded messages" in json.dumps(s.admin.checked("GET", "/accounts/" + joe))

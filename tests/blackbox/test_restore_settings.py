@@ -52,7 +52,7 @@ MAIL = {"TABLE": "KEYWORD BODYREF MESSAGE FLAGS BODY SHAPE NOTE OWN COLD PACK"}
 REPORTED = {"DirectoryRow": "token push"}
 # These are compared, but in another form, or no request of this test sets them.
 COMPARED = {
-    "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain",
+    "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain paused block_pauses",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}
 # The routes of protocol 10 record their own times and authors.
@@ -334,6 +334,22 @@ def test_a_restore_before_finalize_never_widens_a_scope(shop):
     shop.ops("restore", BOB, "--into")
     restored = shop.ask("GET", "/accounts/" + BOB)
     assert "scope" in restored["blocked"] and restored["app_passwords"] == []
+
+
+def test_what_was_paused_does_not_come_back_to_life(shop):
+    shop.server.admin.add(ANN, "secret")
+    as_user(shop, ANN, "SETACL INBOX joe lr",
+            'SETMETADATA "" ({0}sieve/script/1 "notify" {0}sieve/list "1 6 * a")'.format(OURS))
+    shop.ask("PUT", PAGE + "/vacation", {"isEnabled": True, "textBody": "Away"})
+    shop.ask("POST", PAGE + "/secure", {})
+    shop.ask("PUT", PAGE + "/access", {"blocked": "Spam", "pause_forwarding": True})
+    shop.ops("backup")
+    shop.server.admin.delete(ANN)
+    omitted, = shop.ops("restore", ANN, "--into")[1]["not_restored"]
+    assert "joe" in omitted and "paused" in omitted
+    review = shop.ask("GET", PAGE + "/review")
+    assert (review["paused"], review["shares"]) == (["filters", "vacation"], [])
+    assert shop.ask("GET", PAGE)["pause_forwarding"]
 
 
 @pytest.mark.ci

@@ -191,6 +191,9 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     browser.see("Hidden copies go to " + MARKUP, "Deletes mail after 1 day")
     submit(browser, "Remove Bcc and Reply-To of " + eva.name, {}, "Remove")
     submit(browser, "Stop automatic deletion in INBOX", {}, "Stop")
+    browser.see("Paused", "Changed:")
+    submit(browser, "Confirm sharing with " + desk, {}, "Confirm")
+    wait_until(lambda: not browser.has("Confirm sharing with " + desk))
     submit(browser, "Stop sharing with " + desk, {}, "Stop")
     browser.see("No forwarding, filter")
 

@@ -68,7 +68,7 @@ static unsigned after(struct arena *a, Tm__RightsRow **row, const char *identifi
 
 	op.entry = &e;
 	op.mode = mode;
-	*row = rights_set(*row, &op, a);
+	*row = rights_set(*row, &op, 0, a);
 	for (size_t i = 0; *row != NULL && i < (*row)->n_entries; i++)
 		if (strcmp((*row)->entries[i]->identifier, identifier) == 0)
 			return (*row)->entries[i]->rights;

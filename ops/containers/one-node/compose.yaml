@@ -28,6 +28,7 @@ services:
     environment:
       TIDEMARKD_HOSTNAME: ${MAIL_HOSTNAME:-mail.localhost}
       TIDEMARKD_LMTP_POSTMASTER: ${POSTMASTER:-postmaster@localhost}
+      TIDEMARKD_AUTH_NOTIFY_OWNER: ${NOTIFY_OWNER:-false}
       TIDEMARKD_SENDING_RELAY: smtp://mta:10025
       TIDEMARKD_RSPAMD_URL: http://mta:11334
       TIDEMARKD_RSPAMD_PASSWORD_FILE: /var/spool/postfix/tidemark/rspamd.password

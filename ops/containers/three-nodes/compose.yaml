@@ -36,6 +36,7 @@ x-node: &node
 x-options: &options
   TIDEMARKD_HOSTNAME: ${MAIL_HOSTNAME:-mail.localhost}
   TIDEMARKD_LMTP_POSTMASTER: ${POSTMASTER:-postmaster@localhost}
+  TIDEMARKD_AUTH_NOTIFY_OWNER: ${NOTIFY_OWNER:-false}
   TIDEMARKD_CLUSTER_INITIAL_PEERS: mail-0,mail-1,mail-2
   TIDEMARKD_CLUSTER_KEY: /etc/tidemark/secrets/cluster.key
   TIDEMARKD_CLUSTER_ETCD: http://etcd-0:2379,http://etcd-1:2379,http://etcd-2:2379

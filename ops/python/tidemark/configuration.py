@@ -21,7 +21,7 @@ BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --p
 data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
 accounts: {folders: [Sent, Drafts, Trash, Junk]}
-auth: {min-password-length: 8, reject-weak-passwords: true,
+auth: {min-password-length: 8, reject-weak-passwords: true, notify-owner: true,
        """ + WITHOUT_SCRAM + """}
 # Per account: commands per second, bytes per day. Per IMAP command: its length.
 # The number of connections was derived from this machine's memory and file limit.

@@ -112,6 +112,8 @@ static const char *obstacle(const struct shown_owner *o, const Tm__ListedMailbox
 		why = "sharing-off";
 	else if (e != NULL && e->account != 0 && e->account != v->asker->account)
 		why = "earlier-account";
+	else if (e != NULL && e->paused != 0 && rights_of(m->others, v->asker) == 0)
+		why = "paused";
 	else if ((rights_of(m->others, v->asker) & RIGHT_LOOKUP) == 0)
 		why = "lookup-missing";
 	else if (place_is_declined(v->list->declined, v->list->n_declined, span_str(full)))

@@ -135,6 +135,13 @@ static void check_access(const json_t *a, json_t *odd)
 {
 	if (json_is_string(json_object_get(a, "blocked")))
 		say(odd, "blocked", "The account is blocked: %s", string_of(a, "blocked"));
+	if (json_is_true(json_object_get(a, "pause_forwarding")))
+		say(odd, "paused",
+		    "Forwarding and automatic replies are paused until the block ends.");
+	if (json_array_size(json_object_get(a, "paused")) > 0)
+		say(odd, "paused",
+		    "Securing has paused settings that send mail, until they are confirmed "
+		    "(tidemark account review).");
 	if (json_is_true(json_object_get(a, "suspended")))
 		say(odd, "suspended",
 		    "The account's domain is suspended (tidemark domain resume).");
@@ -288,6 +295,7 @@ static void say_invisible(json_t *odd, const char *owner, const char *folder, co
 			      "makes it visible again" },
 		{ "lookup-missing",
 		  "%s cannot see the folder %s of %s: the lookup right (l) is missing" },
+		{ "paused", "%s cannot see the folder %s of %s: securing has paused the share" },
 		{ "earlier-account", "%s cannot see the folder %s of %s: it was shared with an "
 				     "earlier account of the same name; share it again" },
 		{ "no-account", "%s cannot see the folder %s of %s: the account it is shared with "

@@ -1,5 +1,5 @@
 /* access_routes.c: {"blocked":"why", "networks":["192.0.2.0/24",..], "scope":"no-send"}, or some of
- * them; null, [] and "all" allow it again. */
+ * them; null, [] and "all" allow it again. "pause_forwarding" can accompany a block. */
 #include "server/admin/routes/access_routes.h"
 
 #include "server/admin/pending.h"
@@ -46,11 +46,14 @@ static bool is_good(const json_t *j)
 {
 	const json_t *blocked = json_object_get(j, "blocked");
 	const json_t *networks = json_object_get(j, "networks");
+	const json_t *pauses = json_object_get(j, "pause_forwarding");
 	Tm__LoginScope scope;
 	size_t known = (blocked != NULL ? 1u : 0u) + (networks != NULL ? 1u : 0u) +
+		       (pauses != NULL ? 1u : 0u) +
 		       (scope_json_take(json_object_get(j, "scope"), &scope) ? 1u : 0u);
 
 	return known > 0 && json_object_size(j) == known &&
+	       (pauses == NULL || (json_is_boolean(pauses) && json_is_string(blocked))) &&
 	       (blocked == NULL || json_is_null(blocked) || is_reason(blocked)) &&
 	       (networks == NULL || are_networks(networks));
 }
@@ -65,6 +68,8 @@ static void take_change(const json_t *j, struct arena *arena, Tm__ChangeAccount 
 	if (json_is_string(blocked))
 		c->blocked = arena_strdup(arena, span_str(json_string_value(blocked)));
 	c->set_scope = scope_json_take(json_object_get(j, "scope"), &c->scope);
+	c->set_block_pauses = json_object_get(j, "pause_forwarding") != NULL;
+	c->block_pauses = json_is_true(json_object_get(j, "pause_forwarding"));
 	c->set_networks = networks != NULL;
 	c->networks = arena_alloc(arena, (count + 1) * sizeof(*c->networks));
 	for (size_t i = 0; i < count; i++)
@@ -99,7 +104,8 @@ void access_put(struct account_routes *a, struct request *r)
 			      "invalid request body: send "
 			      "{\"blocked\":\"REASON\",\"networks\":[\"192.0.2.0/24\",..],"
 			      "\"scope\":\"" LOGIN_SCOPES "\"} or some of these keys; "
-			      "\"blocked\":null and \"networks\":[] remove the restrictions");
+			      "\"blocked\":null and \"networks\":[] remove the restrictions, "
+			      "and \"pause_forwarding\":true needs a reason");
 	if (p != NULL)
 		send_change(p, r->user.right, j);
 	json_decref(j);
@@ -120,6 +126,8 @@ const char *access_sentence(const json_t *body)
 
 	if (json_object_get(body, "networks") != NULL || json_object_get(body, "scope") != NULL)
 		return "changed the login restrictions of {name} ({values})";
+	if (json_is_true(json_object_get(body, "pause_forwarding")))
+		return "blocked {name} with the reason \"{.blocked}\", and paused its forwarding";
 	return json_is_null(blocked) ? "unblocked {name}"
 				     : "blocked {name} with the reason \"{.blocked}\"";
 }

@@ -17,6 +17,7 @@
 #include "server/admin/routes/app_password_routes.h"
 #include "server/admin/routes/factor_routes.h"
 #include "server/admin/routes/forwarding_routes.h"
+#include "server/admin/routes/pause_routes.h"
 #include "server/admin/routes/role_route.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
@@ -151,6 +152,8 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "password_last_used", admin_json_or_null(row->password_used));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
+	set(s, "pause_forwarding", json_boolean(row->block_pauses));
+	set(s, "paused", pause_names_json(row->paused));
 	set(s, "second_factor", factor_json(row));
 	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));

@@ -33,6 +33,7 @@
 #include "server/admin/routes/openapi.h"
 #include "server/admin/routes/openapi_schema.h"
 #include "server/admin/routes/pace_route.h"
+#include "server/admin/routes/pause_routes.h"
 #include "server/admin/routes/quota_routes.h"
 #include "server/admin/routes/reach_routes.h"
 #include "server/admin/routes/rename_routes.h"
@@ -286,10 +287,12 @@ static const struct operation operations[] = {
 		     "that try to log in. Setting `blocked` to null and `networks` to [] removes "
 		     "the restrictions. Omitted keys are left unchanged. A domain token cannot "
 		     "change the operator's block or list of networks, and a note is appended to "
-		     "its reason. `scope` limits logins to SMTP (`send-only`), or forbids SMTP and "
+		     "its reason. With `pause_forwarding`, neither the account's forwarding nor "
+		     "its scripts or vacation reply send mail until the block ends. "
+		     "`scope` limits logins to SMTP (`send-only`), or forbids SMTP and "
 		     "JMAP submissions (`no-send`). A domain token cannot change the operator's.",
-	  .body = "blocked:string? networks:[string] scope:" LOGIN_SCOPES, .status = 204,
-	  .faults = "404 409 503" },
+	  .body = "blocked:string? pause_forwarding:boolean networks:[string] scope:" LOGIN_SCOPES,
+	  .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/addresses", addresses_get, .roles = FOR_STAFF,
 	  .summary = "List the addresses that an account may send from by JMAP, in addition to "
 		     "its own address.",
@@ -321,10 +324,26 @@ static const struct operation operations[] = {
 	  .answer = "name*:string", .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/secure", secure_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .audit = "secured the account {name}", .audit_flags = AUDIT_RESET,
-	  .summary = "Replace a stolen password, and end all application passwords, sessions, "
-		     "access tokens, push subscriptions and open submissions. Without `password`, "
-		     "one is generated, unless the account has no local password.",
-	  .body = "password:string", .answer = "Secured", .faults = "404 409 503" },
+	  .summary =
+		  "Replace a stolen password, and end all application passwords, sessions, "
+		  "access tokens, push subscriptions and open submissions. Without `password`, "
+		  "one is generated, unless the account has no local password. Forwarding, sending "
+		  "by scripts, the vacation reply and recent shares are paused. "
+		  "`remove_second_factor` is for operators, and for support within "
+		  "console.removable-factor-age.",
+	  .body = "password:string remove_second_factor:boolean", .answer = "Secured",
+	  .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/pauses/{setting...}", pause_confirm_setting,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "confirmed the paused {item} of {name}",
+	  .summary = "Confirm the `forwarding`, `filters` or `vacation` that securing has paused.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/share-pauses/{id...}", pause_confirm_share,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "confirmed the paused shares of {name} with {item}",
+	  .summary = "Give the user or group of a `ReviewedShare` the rights that securing has "
+		     "paused.",
+	  .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/review", review_get,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .summary = "List the settings that an intruder may have left in an account.",
@@ -350,6 +369,10 @@ static const struct operation operations[] = {
 	  .audit = "removed Bcc and Reply-To addresses of {name}",
 	  .summary = "Remove the Bcc and Reply-To addresses of a `ReviewedIdentity`.",
 	  .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/identity-signatures/{id...}", cleanup_signature,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER, .audit = "removed a signature of {name}",
+	  .summary = "Remove the text and the HTML of a `ReviewedSignature`.", .status = 204,
+	  .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/retention/{folder...}", cleanup_retention,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .audit = "stopped the automatic deletion in the folder \"{item}\" of {name}",

@@ -1,7 +1,7 @@
 #include "server/admin/routes/cleanup_routes.h"
 
 #include "server/front/account_entry.h"
-#include "server/jmap/send/identity_addresses.h"
+#include "server/jmap/send/identity_extras.h"
 #include "server/sieve/script_entries.h"
 
 enum { CLEANUP_TRIES_MAX = 5 };
@@ -12,6 +12,7 @@ struct cleanup {
 	uint64_t account;
 	char *item; /* from the path, or NULL */
 	unsigned tries;
+	enum identity_extra extra;
 	const Tm__MailboxList *folders;
 	size_t folder; /* the next one */
 	bool has_removed;
@@ -128,7 +129,7 @@ static void on_identities_read(void *data, struct ask *a, const Tm__ReadFrame *f
 
 	if (f->metadata == NULL) {
 		pending_failed(c->pending, f->outcome);
-	} else if (!identity_addresses_clear(f->metadata, c->item, ask_arena(a), &set)) {
+	} else if (!identity_extras_clear(f->metadata, c->item, c->extra, ask_arena(a), &set)) {
 		pending_error(c->pending, HTTP_NOT_FOUND, "no such identity");
 	} else {
 		*cleanup_op(c, TM__OP__WHAT_SET_METADATA)->set_metadata = set;
@@ -149,12 +150,25 @@ static void read_identities(struct cleanup *c)
 	ask_send_read(a, on_identities_read, c);
 }
 
-void cleanup_identity(struct account_routes *a, struct request *r)
+static void clear_identity_extra(struct account_routes *a, struct request *r,
+				 enum identity_extra extra)
 {
 	struct cleanup *c = begin_cleanup(a, r);
 
-	if (c != NULL)
-		read_identities(c);
+	if (c == NULL)
+		return;
+	c->extra = extra;
+	read_identities(c);
+}
+
+void cleanup_identity(struct account_routes *a, struct request *r)
+{
+	clear_identity_extra(a, r, IDENTITY_ADDRESSES);
+}
+
+void cleanup_signature(struct account_routes *a, struct request *r)
+{
+	clear_identity_extra(a, r, IDENTITY_SIGNATURE);
 }
 
 /* ---- retention periods ---- */

@@ -11,6 +11,8 @@ void cleanup_filter(struct account_routes *a, struct request *r);
 void cleanup_share(struct account_routes *a, struct request *r);
 /* Removes the Bcc and Reply-To addresses of the identity in the path. */
 void cleanup_identity(struct account_routes *a, struct request *r);
+/* Removes the signatures of the identity in the path. */
+void cleanup_signature(struct account_routes *a, struct request *r);
 /* Makes the folder in the path keep its messages forever. */
 void cleanup_retention(struct account_routes *a, struct request *r);
 

@@ -273,17 +273,23 @@ static const struct named {
 	  "review*:Review" },
 	{ "Review",
 	  "`second_factor` is the time of its enrollment. `unread` names the fields that could not "
-	  "be read, and are empty for that reason.",
-	  "forwarding*:[string] filters*:[ReviewedFilter] vacation*:boolean "
+	  "be read, and are empty for that reason. `paused` names the settings that send no mail "
+	  "until they are confirmed. The time of a change is null if it preceded protocol 11.",
+	  "forwarding*:[string] forwarding_changed*:time? filters*:[ReviewedFilter] "
+	  "vacation*:boolean vacation_changed*:time? paused*:[string] "
+	  "signatures*:[ReviewedSignature] "
 	  "identities*:[ReviewedIdentity] shares*:[ReviewedShare] retention*:[ReviewedRetention] "
 	  "second_factor*:time? unread*:[string]" },
 	{ "ReviewedIdentity", "A JMAP identity that has Bcc or Reply-To addresses.",
-	  "id*:string email*:string bcc*:[string] reply_to*:[string]" },
+	  "id*:string email*:string bcc*:[string] reply_to*:[string] changed*:time?" },
+	{ "ReviewedSignature", "A JMAP identity that has a signature.",
+	  "id*:string email*:string text*:string html*:string changed*:time?" },
 	{ "ReviewedRetention", "A folder whose retention period a client has set.",
-	  "folder*:string days*:integer" },
+	  "folder*:string days*:integer changed*:time?" },
 	{ "ReviewedFilter",
 	  "A Sieve script. `more_actions` counts the actions that are not listed.",
-	  "name*:string active*:boolean actions*:[FilterAction] more_actions*:integer" },
+	  "name*:string active*:boolean actions*:[FilterAction] more_actions*:integer "
+	  "changed*:time?" },
 	{ "FilterAction",
 	  "A command that sends or diverts mail. `target` is as written in the script, and may be "
 	  "empty.",
@@ -291,7 +297,7 @@ static const struct named {
 	  "target*:string" },
 	{ "ReviewedShare",
 	  "A user or group with rights to folders. `id` differs from `who` for a renamed account.",
-	  "id*:string who*:string folders*:[string]" },
+	  "id*:string who*:string folders*:[string] paused_folders*:[string] changed*:time?" },
 	{ "AuditEntry",
 	  "`text` is a sentence for people. In a `reset`, staff has set or obtained a credential, "
 	  "and in a `reading`, it has seen subjects or logged in as a master user. "
@@ -313,11 +319,13 @@ static const struct named {
 	  "`id` together identify the account; a new account that reuses the name has a different "
 	  "`id`. `renamed` is true if the account has been renamed, or has reused a released name. "
 	  "`former_names` still receive mail and log in, until they are released. A restored "
-	  "account has an `origin`, and is closed while `restoring` is true.",
+	  "account has an `origin`, and is closed while `restoring` is true. `paused` is as in "
+	  "`Review`, and `pause_forwarding` belongs to the block.",
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "scope*:" LOGIN_SCOPES " "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
+	  "paused:[string] pause_forwarding:boolean "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] forwarding*:Forwarding "

@@ -1,8 +1,9 @@
 #include "server/admin/routes/review_route.h"
 
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/routes/pause_routes.h"
 #include "server/front/account_entry.h"
-#include "server/jmap/send/identity_addresses.h"
+#include "server/jmap/send/identity_extras.h"
 #include "server/sieve/forwarding.h"
 #include "server/sieve/script_actions.h"
 #include "server/sieve/script_entries.h"
@@ -43,9 +44,11 @@ static void send_review_read(struct review *v, ask_read_then *then)
 static void abandon_review(const struct review *v)
 {
 	(void)json_object_set_new(v->answer, "unread",
-				  json_pack("[s, s, s, s, s, s, s*]", "forwarding", "filters",
-					    "vacation", "identities", "shares", "retention",
-					    v->row == NULL ? "second_factor" : NULL));
+				  json_pack("[s, s, s, s, s, s, s, s*, s*]", "forwarding",
+					    "filters", "vacation", "identities", "signatures",
+					    "shares", "retention",
+					    v->row == NULL ? "second_factor" : NULL,
+					    v->row == NULL ? "paused" : NULL));
 	v->done(v->data, v->answer, v->row);
 }
 
@@ -85,19 +88,25 @@ static void name_next_guest(struct review *v)
 static void add_shares(const struct review *v, json_t *by_guest, const Tm__ListedMailbox *m)
 {
 	for (size_t i = 0; m->others != NULL && i < m->others->n_entries; i++) {
-		const char *id = m->others->entries[i]->identifier;
-		json_t *folders = json_object_get(by_guest, id);
+		const Tm__RightsEntry *e = m->others->entries[i];
+		const char *id = e->identifier;
+		json_t *share = json_object_get(by_guest, id);
 
 		if (id[0] == '-') /* It only denies rights. */
 			continue;
-		if (folders == NULL) {
-			folders = json_array();
-			(void)json_object_set_new_nocheck(by_guest, id, folders);
-			add_finding(v, "shares",
-				    json_pack("{s:s, s:s, s:O}", "id", id, "who", id, "folders",
-					      folders));
+		if (share == NULL) {
+			share = json_pack("{s:s, s:s, s:[], s:[], s:n}", "id", id, "who", id,
+					  "folders", "paused_folders", "changed");
+			(void)json_object_set_nocheck(by_guest, id, share);
+			add_finding(v, "shares", share);
 		}
-		(void)json_array_append_new(folders, json_string(m->row->name));
+		(void)json_array_append_new(json_object_get(share, "folders"),
+					    json_string(m->row->name));
+		if (e->paused != 0)
+			(void)json_array_append_new(json_object_get(share, "paused_folders"),
+						    json_string(m->row->name));
+		if (e->time > admin_json_number(share, "changed"))
+			(void)json_object_set_new(share, "changed", json_integer(e->time));
 	}
 }
 
@@ -122,9 +131,10 @@ static void add_retention(const struct review *v, const Tm__MailboxRow *folder)
 	uint32_t days = 0;
 
 	if (entry_keep_days(span_of(value.data, value.len), &days) && days > 0)
-		add_finding(
-			v, "retention",
-			json_pack("{s:s, s:I}", "folder", folder->name, "days", (json_int_t)days));
+		add_finding(v, "retention",
+			    json_pack("{s:s, s:I, s:o}", "folder", folder->name, "days",
+				      (json_int_t)days, "changed",
+				      admin_json_or_null((*found)->entries[0]->time)));
 }
 
 static void on_review_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -157,8 +167,13 @@ static json_t *script_text_json(struct span text)
 	return j;
 }
 
+static json_t *change_time_json(const Tm__MetadataList *entries, const char *name)
+{
+	return admin_json_or_null(account_entry_time(entries, name));
+}
+
 /* The actions that send mail come first, so that the others cannot displace them. */
-static json_t *filter_json(const struct script *script, struct span text)
+static json_t *filter_json(const struct script *script, struct span text, json_t *changed)
 {
 	json_t *sending = json_array(), *others = json_array();
 	struct script_action action;
@@ -174,9 +189,9 @@ static json_t *filter_json(const struct script *script, struct span text)
 	}
 	(void)json_array_extend(sending, others);
 	json_decref(others);
-	return json_pack("{s:o, s:b, s:o, s:I}", "name", script_text_json(script->name), "active",
-			 script->active, "actions", sending, "more_actions",
-			 (json_int_t)(count - json_array_size(sending)));
+	return json_pack("{s:o, s:b, s:o, s:I, s:o}", "name", script_text_json(script->name),
+			 "active", script->active, "actions", sending, "more_actions",
+			 (json_int_t)(count - json_array_size(sending)), "changed", changed);
 }
 
 static void add_delivery_settings(const struct review *v, const Tm__MetadataList *entries)
@@ -187,9 +202,14 @@ static void add_delivery_settings(const struct review *v, const Tm__MetadataList
 
 	script_entries_list(entries, &scripts);
 	for (size_t i = 0; i < scripts.count; i++) {
+		char *name = g_strdup_printf(SCRIPT_ENTRY "%u", scripts.at[i].number);
+
 		buf_reset(&text);
 		(void)script_entries_text(entries, scripts.at[i].number, &text);
-		add_finding(v, "filters", filter_json(&scripts.at[i], buf_span(&text)));
+		add_finding(v, "filters",
+			    filter_json(&scripts.at[i], buf_span(&text),
+					change_time_json(entries, name)));
+		g_free(name);
 	}
 	buf_free(&text);
 	forwarding_parse(account_entry(entries, ENTRY_FORWARDING), &forwarding);
@@ -198,6 +218,25 @@ static void add_delivery_settings(const struct review *v, const Tm__MetadataList
 	forwarding_clear(&forwarding);
 	(void)json_object_set_new(v->answer, "vacation",
 				  json_boolean(account_entry(entries, ENTRY_AWAY).bytes > 0));
+	(void)json_object_set_new(v->answer, "forwarding_changed",
+				  change_time_json(entries, ENTRY_FORWARDING));
+	(void)json_object_set_new(v->answer, "vacation_changed",
+				  change_time_json(entries, ENTRY_AWAY));
+}
+
+static void add_identities(const struct review *v, const Tm__MetadataList *entries,
+			   const char *list, enum identity_extra extra)
+{
+	json_t *found = identity_extras_list(entries, extra), *one;
+	size_t i;
+
+	json_array_foreach (found, i, one) {
+		char *name = g_strconcat(ENTRY_IDENTITIES "/", admin_json_text(one, "id"), NULL);
+
+		(void)json_object_set_new(one, "changed", change_time_json(entries, name));
+		g_free(name);
+	}
+	(void)json_object_set_new(v->answer, list, found);
 }
 
 static void on_review_entries(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -209,7 +248,8 @@ static void on_review_entries(void *data, struct ask *a, const Tm__ReadFrame *f)
 		return;
 	}
 	add_delivery_settings(v, f->metadata);
-	(void)json_object_set_new(v->answer, "identities", identity_addresses_list(f->metadata));
+	add_identities(v, f->metadata, "identities", IDENTITY_ADDRESSES);
+	add_identities(v, f->metadata, "signatures", IDENTITY_SIGNATURE);
 	ask_read(a, v->pending->key, TM__READ__WHAT_LIST)->list->rights = true;
 	ask_needs(a, FEATURE_SEEN);
 	send_review_read(v, on_review_folders);
@@ -249,6 +289,7 @@ static void on_review_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 		return;
 	}
 	v->row = arena_copy_message(ask_arena(a), &f->account->base);
+	(void)json_object_set_new(v->answer, "paused", pause_names_json(v->row->paused));
 	if (v->row->second_factor != NULL)
 		(void)json_object_set_new(v->answer, "second_factor",
 					  json_integer(v->row->second_factor->created));
@@ -265,9 +306,11 @@ void review_start(struct pending *p, review_done *done, void *data)
 	struct review *v = arena_alloc(ask_arena(p->ask), sizeof(*v));
 
 	*v = (struct review){ .pending = p, .done = done, .data = data };
-	v->answer = json_pack("{s:[], s:[], s:b, s:[], s:[], s:[], s:n, s:[]}", "forwarding",
-			      "filters", "vacation", false, "identities", "shares", "retention",
-			      "second_factor", "unread");
+	v->answer =
+		json_pack("{s:[], s:n, s:[], s:b, s:n, s:[], s:[], s:[], s:[], s:n, s:[], s:[]}",
+			  "forwarding", "forwarding_changed", "filters", "vacation", false,
+			  "vacation_changed", "identities", "signatures", "shares", "retention",
+			  "second_factor", "paused", "unread");
 	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 	send_review_read(v, on_review_row);
 }

@@ -86,11 +86,18 @@ export const block = account =>
           placeholder: 'Please contact support',
           hint: 'The user sees this text when a login fails.',
         }),
+        field('pauses', 'Pause forwarding and automatic replies', {
+          type: 'checkbox',
+          hint: 'Until the block ends, all incoming mail stays in the account.',
+        }),
       ],
       submitLabel: 'Block',
       isDangerous: true,
-      submit: ({ blocked }) =>
-        put(`${baseOf(account)}/access`, { blocked: blocked || 'Please contact support' }),
+      submit: ({ blocked, pauses }) =>
+        put(`${baseOf(account)}/access`, {
+          blocked: blocked || 'Please contact support',
+          ...(pauses && { pause_forwarding: true }),
+        }),
     }),
     'The account is blocked.',
   );

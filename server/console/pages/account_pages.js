@@ -27,7 +27,7 @@ import { forwardingNotice, forwardingSection } from './forwarding.js';
 import { passwordSection } from './password.js';
 import { sendingSection } from './sending.js';
 import { secondFactorSection } from './second_factor.js';
-import { reviewSection, secureSection } from './security.js';
+import { pauseNotice, reviewSection, secureSection } from './security.js';
 import { traceSection } from './trace.js';
 import { vacationSection } from './vacation.js';
 import { heading } from './widgets.js';
@@ -46,6 +46,7 @@ const PAGES = [
     sections: [
       warningsSection,
       forOwner(recentResetSection),
+      forOwner(pauseNotice),
       forwardingNotice,
       usageSection,
       forStaff(settingsSection),
@@ -69,14 +70,14 @@ const PAGES = [
     label: 'Forwarding',
     icon: 'forward',
     staff: 'accounts',
-    sections: [forwardingSection],
+    sections: [pauseNotice, forwardingSection],
   },
   {
     suffix: '/vacation',
     label: 'Vacation reply',
     icon: 'reply',
     staff: 'help',
-    sections: [vacationSection],
+    sections: [pauseNotice, vacationSection],
   },
   {
     suffix: '/password',

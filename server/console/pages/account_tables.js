@@ -57,6 +57,7 @@ const CHANGES = {
 };
 const HIDDEN_SHARES = {
   'lookup-missing': 'not visible: the lookup right (l) is missing',
+  paused: 'not visible: paused until it is confirmed',
   'earlier-account': 'not visible: shared with a deleted account of the same name',
   'no-account': 'no such account',
   'sharing-off': 'not visible: sharing is disabled',

@@ -7,7 +7,7 @@ const PERMISSIONS = {
   cluster: ['operator', 'read-only'],
   help: ['operator', 'support', 'domain-admin'], // change accounts and aliases, trace and restore
   manage: ['operator', 'domain-admin'], // delete accounts; set roles, catch-alls and app passwords
-  host: ['operator', 'support'], // clear the recipient counts of a domain
+  host: ['operator', 'support'], // clear the recipient counts of a domain; remove a second factor
   operate: ['operator'],
 };
 export const SCOPES = {

@@ -97,8 +97,10 @@ export function forwardingSection(account) {
 }
 
 // A forgotten forward, or that of an intruder, is a common reason for missing mail.
-export const forwardingNotice = ({ name, isOwn, forwarding }) =>
+export const forwardingNotice = ({ name, isOwn, forwarding, paused, pause_forwarding: isHeld }) =>
   forwarding.to.length > 0 &&
+  !isHeld &&
+  !paused?.includes('forwarding') &&
   forwarding.available &&
   notice(
     'info',

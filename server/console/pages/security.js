@@ -1,10 +1,10 @@
 // security.js: "Secure this account", and the settings that an intruder may have left.
-import { accountLink, get, item, post, put, remove, session } from './api.js';
+import { accountLink, get, item, may, post, put, remove, session } from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
 import { ask, confirm, field, reveal } from './forms.js';
 import { changed, refresh } from './router.js';
-import { actions, badge, button, card, deferred, notice, rowButton, table } from './widgets.js';
+import { actions, badge, button, card, deferred, muted, notice, rowButton, table } from './widgets.js';
 
 const ACTIONS = {
   redirect: 'Forwards mail to',
@@ -29,6 +29,7 @@ function secureForm(account) {
         ? 'Every mail client then needs the new password.'
         : 'Its password is not stored here, so change it first where it is stored.',
     ),
+    h('p', 'Forwarding, automatic replies and recent shares are paused until they are confirmed.'),
     account.isOwn &&
       field('old_password', 'Current password', {
         type: 'password',
@@ -41,6 +42,13 @@ function secureForm(account) {
         autocomplete: 'new-password',
         parse: text => text || undefined,
         hint: 'Leave it empty to get a generated one.',
+      }),
+    !account.isOwn &&
+      account.second_factor &&
+      may('host') &&
+      field('remove_second_factor', 'Remove the second factor', {
+        type: 'checkbox',
+        hint: `It was set up: ${time(account.second_factor.created)}. Support can remove only a recent one, and only if the operator allows it.`,
       }),
   ];
 }
@@ -88,8 +96,21 @@ const removal = (label, subject, consequence, request) =>
     changed(confirm(`${label} ${subject}?`, consequence, label, request), 'The change was saved.'),
   );
 
+const confirmation = (subject, consequence, path) =>
+  !session.app_password && removal('Confirm', subject, consequence, () => remove(path));
+
+// The first cell of a row. The time of a change is unknown if it preceded the upgrade.
+const setting = (name, changedAt, isPaused = false) => [
+  name,
+  isPaused && [' ', badge('Paused', 'warn')],
+  changedAt && h('div', muted(`Changed: ${time(changedAt)}`)),
+];
+
 const filterRow = (base, filter) => [
-  [sentence`Filter ${filter.name} `, filter.active ? badge('Active', 'warn') : badge('Inactive')],
+  setting(
+    [sentence`Filter ${filter.name} `, filter.active ? badge('Active', 'warn') : badge('Inactive')],
+    filter.changed,
+  ),
   [
     filter.actions.map(each => h('div', ACTIONS[each.command], sentence` ${each.target}`)),
     filter.more_actions > 0 && h('div', `And ${counted(filter.more_actions, 'more action')}`),
@@ -106,16 +127,45 @@ const filterRow = (base, filter) => [
   ),
 ];
 
-const shareRow = (base, share) => [
-  sentence`Shared with ${share.who}`,
-  share.folders.join(', '),
-  removal('Stop', `sharing with ${share.who}`, 'They lose access to all of these folders.', () =>
-    remove(`${base}/shares${item(share.id)}`),
+const filterPauseRow = base => [
+  setting('Sending by filters', null, true),
+  'No filter forwards mail, or sends replies or notifications. Filters still move and delete mail.',
+  confirmation(
+    'sending by filters',
+    'All filters can send mail again, so first delete those that you do not recognize.',
+    `${base}/pauses/filters`,
   ),
 ];
 
-const identityRow = (base, { id, email, bcc, reply_to: replyTo }) => [
-  sentence`Mail sent as ${email}`,
+const shareRow = (base, { id, who, folders, paused_folders: paused, changed: changedAt }) => [
+  setting(sentence`Shared with ${who}`, changedAt, paused.length > 0),
+  [
+    folders.join(', '),
+    paused.length > 0 && paused.length < folders.length && h('div', `Paused: ${paused.join(', ')}`),
+  ],
+  actions(
+    paused.length > 0 &&
+      confirmation(
+        `sharing with ${who}`,
+        'They regain access to these folders.',
+        `${base}/share-pauses${item(id)}`,
+      ),
+    removal('Stop', `sharing with ${who}`, 'They lose access to all of these folders.', () =>
+      remove(`${base}/shares${item(id)}`),
+    ),
+  ),
+];
+
+const signatureRow = (base, { id, email, text, html, changed: changedAt }) => [
+  setting(sentence`Signature of ${email}`, changedAt),
+  [text && h('div', text), html && h('div', sentence`HTML: ${html}`)],
+  removal('Remove', `the signature of ${email}`, 'Its text is deleted permanently.', () =>
+    remove(`${base}/identity-signatures${item(id)}`),
+  ),
+];
+
+const identityRow = (base, { id, email, bcc, reply_to: replyTo, changed: changedAt }) => [
+  setting(sentence`Mail sent as ${email}`, changedAt),
   [
     bcc.length > 0 && h('div', sentence`Hidden copies go to ${bcc.join(', ')}`),
     replyTo.length > 0 && h('div', sentence`Replies go to ${replyTo.join(', ')}`),
@@ -125,8 +175,8 @@ const identityRow = (base, { id, email, bcc, reply_to: replyTo }) => [
   ),
 ];
 
-const retentionRow = (base, { folder, days }) => [
-  sentence`Automatic deletion in ${folder}`,
+const retentionRow = (base, { folder, days, changed: changedAt }) => [
+  setting(sentence`Automatic deletion in ${folder}`, changedAt),
   `Deletes mail after ${counted(days, 'day')}`,
   removal('Stop', `automatic deletion in ${folder}`, 'The folder keeps its messages.', () =>
     remove(`${base}/retention${item(folder)}`),
@@ -136,30 +186,41 @@ const retentionRow = (base, { folder, days }) => [
 // Returns [setting, details, buttons] for each finding.
 function findings(account, review) {
   const { base } = account;
+  const isPaused = name => review.paused.includes(name);
   return [
     review.forwarding.length > 0 && [
-      'Forwarding',
+      setting('Forwarding', review.forwarding_changed, isPaused('forwarding')),
       sentence`Forwards mail to ${review.forwarding.join(', ')}`,
-      removal('Stop', 'forwarding', 'New mail stays in this account.', () =>
-        remove(`${base}/forwarding`),
+      actions(
+        isPaused('forwarding') &&
+          confirmation('forwarding', 'New mail is forwarded again.', `${base}/pauses/forwarding`),
+        removal('Stop', 'forwarding', 'New mail stays in this account.', () =>
+          remove(`${base}/forwarding`),
+        ),
       ),
     ],
     ...review.filters.map(filter => filterRow(base, filter)),
+    isPaused('filters') && filterPauseRow(base),
     review.vacation && [
-      'Vacation reply',
+      setting('Vacation reply', review.vacation_changed, isPaused('vacation')),
       h('a', { href: linkTo(account, '/vacation') }, 'Turned on'),
-      removal('Turn off', 'the vacation reply', 'Its text is kept.', () =>
-        put(`${base}/vacation`, { isEnabled: false }),
+      actions(
+        isPaused('vacation') &&
+          confirmation('the vacation reply', 'It is sent again.', `${base}/pauses/vacation`),
+        removal('Turn off', 'the vacation reply', 'Its text is kept.', () =>
+          put(`${base}/vacation`, { isEnabled: false }),
+        ),
       ),
     ],
     ...review.identities.map(identity => identityRow(base, identity)),
+    ...review.signatures.map(signature => signatureRow(base, signature)),
     ...review.shares.map(share => shareRow(base, share)),
     ...review.retention.map(period => retentionRow(base, period)),
     review.second_factor && [
       'Second factor',
       [
         h('a', { href: linkTo(account, '/password') }, `Set up: ${time(review.second_factor)}`),
-        '. If an intruder did this, the operator must remove it.',
+        '. If an intruder did this, it must be removed.',
       ],
     ],
   ].filter(Boolean);
@@ -183,11 +244,23 @@ async function reviewTable(account) {
   ];
 }
 
+export const pauseNotice = account =>
+  account.paused?.length > 0 &&
+  notice(
+    'warn',
+    `Paused until confirmed: ${account.paused.join(', ')}`,
+    h(
+      'p',
+      'Since the account was secured, these settings send no mail. ',
+      (account.isOwn || may('help')) && h('a', { href: linkTo(account, '/security') }, 'Review'),
+    ),
+  );
+
 export const reviewSection = account =>
   card(
     'What an intruder may have left',
     {
-      about: `These settings outlast a new password. Remove those that ${account.isOwn ? 'you do' : 'the user does'} not recognize.`,
+      about: `These settings outlast a new password. Remove those that ${account.isOwn ? 'you do' : 'the user does'} not recognize, and confirm the others if they are paused.`,
     },
     deferred(() => reviewTable(account)),
   );

@@ -555,8 +555,9 @@ static void put_acl(struct session *s, struct command *c)
 	session_put_name(s, c->imap->u.mailbox.mailbox.utf8);
 	put_identifier(out, owners_name(s, st->place.account), RIGHTS_ALL);
 	for (size_t i = 0; row != NULL && i < row->n_entries; i++)
-		put_identifier(out, with_name(s, row->entries[i]->identifier),
-			       row->entries[i]->rights);
+		if (row->entries[i]->paused == 0) /* PA4 */
+			put_identifier(out, with_name(s, row->entries[i]->identifier),
+				       row->entries[i]->rights);
 	buf_puts(out, "\r\n");
 	session_answer(s, RESPONSE_OK, NULL, "GETACL completed");
 }

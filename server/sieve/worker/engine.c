@@ -366,6 +366,9 @@ static bool is_for_reading(const Tm__SieveAnswer *a)
 	for (size_t i = 0; i < a->n_mails; i++)
 		if (a->mails[i]->redirected && a->mails[i]->own)
 			return true;
+	for (size_t i = 0; i < a->n_withheld; i++)
+		if (a->withheld[i]->redirected)
+			return true;
 	return false;
 }
 
@@ -465,6 +468,8 @@ static bool run(struct engine *e, struct run *r, int fd, struct sieve_error_hand
 		r->original = m.mail;
 		r->hops = count_hops(m.mail);
 		good = run_all(e, r, &data, &env, errors);
+		if (q->pauses_scripts)
+			mails_withhold_own(r);
 		run_forwarding(e, r, &data, &env, errors);
 		mails_forget_sent(r);
 		if (q->away != NULL && !r->has_vacation)

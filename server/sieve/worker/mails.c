@@ -306,6 +306,24 @@ void mails_forget_sent(struct run *r)
 	a->n_mails = left;
 }
 
+void mails_withhold_own(struct run *r)
+{
+	Tm__SieveAnswer *a = r->answer;
+	size_t left = 0;
+
+	for (size_t i = 0; i < a->n_mails; i++) {
+		Tm__SieveMail *m = a->mails[i];
+
+		if (!m->own) {
+			a->mails[left++] = m;
+			continue;
+		}
+		run_add((void ***)&a->withheld, &a->n_withheld, m);
+		r->has_vacation = r->has_vacation && !m->vacation;
+	}
+	a->n_mails = left;
+}
+
 void mails_prepare(struct sieve_script_env *env)
 {
 	env->smtp_start = start;

@@ -10,5 +10,7 @@ struct sieve_script_env;
 void mails_prepare(struct sieve_script_env *env);
 /* At the end: those that the account remembers to have been sent are not sent again. */
 void mails_forget_sent(struct run *r);
+/* Moves the messages of the user's scripts to the answer's `withheld`. */
+void mails_withhold_own(struct run *r);
 
 #endif

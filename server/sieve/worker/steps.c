@@ -38,15 +38,25 @@ static const char *target_of(const struct run *r, const char *action)
 	return "";
 }
 
+static bool composes_mail(const char *action)
+{
+	return strcmp(action, "notify") == 0 || strcmp(action, "vacation") == 0;
+}
+
 /* Actions run after all scripts have finished, so only the step reveals that a reply or a
  * notification comes from a global script. Names of users' scripts cannot contain a slash. */
 static void attribute_last_mail(const struct run *r, const Tm__SieveStep *s)
 {
 	const Tm__SieveAnswer *a = r->answer;
-	bool composes = strcmp(s->action, "notify") == 0 || strcmp(s->action, "vacation") == 0;
 
-	if (composes && a->n_mails > 0 && strchr(s->script, '/') != NULL)
+	if (composes_mail(s->action) && a->n_mails > 0 && strchr(s->script, '/') != NULL)
 		a->mails[a->n_mails - 1]->own = false;
+}
+
+static bool is_withheld(const struct run *r, const char *action, const char *script)
+{
+	return r->request->pauses_scripts && strchr(script, '/') == NULL &&
+	       (composes_mail(action) || strcmp(action, "redirect") == 0);
 }
 
 /* "NAME: line 12", or "line 12" of a script without a name. What no line asks for has no place. */
@@ -61,10 +71,12 @@ static void add_step(struct run *r, const char *action, const char *place)
 		return;
 	Tm__SieveStep *s = mem_alloc(sizeof(*s));
 	tm__sieve_step__init(s);
-	s->action = mem_strdup(action);
-	s->target = mem_strdup(target_of(r, action));
 	s->script = mem_strdup(place);
 	s->script[at - place > 2 ? at - place - 2 : 0] = '\0';
+	if (is_withheld(r, action, s->script))
+		action = "withhold";
+	s->action = mem_strdup(action);
+	s->target = mem_strdup(target_of(r, action));
 	s->line = (uint32_t)strtoul(at + sizeof(word) - 1, NULL, 10);
 	run_add((void ***)&r->answer->steps, &r->answer->n_steps, s);
 	attribute_last_mail(r, s);

@@ -65,6 +65,7 @@ CHANGES = {
 HIDDEN = {  # why an account does not see what is shared with it
     "declined": "declined",
     "lookup-missing": "not visible: the lookup right (l) is missing",
+    "paused": "not visible: paused until it is confirmed",
     "earlier-account": "not visible: shared with a deleted account of the same name",
     "no-account": "no such account",
     "sharing-off": "not visible: sharing is disabled",
@@ -238,7 +239,9 @@ def title(terminal: Terminal, account: Item) -> list[str]:
         facts.append("role: " + account["role"])
     if to := account.get("forwarding", {}).get("to"):
         facts.append("forwards to " + clean(", ".join(to)) +
-                     ("" if account["forwarding"]["keep_copy"] else " without a copy"))
+                     ("" if account["forwarding"]["keep_copy"] else " without a copy") +
+                     (" (paused)" if account.get("pause_forwarding") or
+                      "forwarding" in account.get("paused", ()) else ""))
     if account["groups"]:
         facts.append("groups: " + clean(", ".join(account["groups"])))
     if account.get("scope", "all") != "all":

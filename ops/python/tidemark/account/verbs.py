@@ -84,7 +84,9 @@ class Account:
             print("\n".join(lines))
 
     def secure(self) -> None:
-        body = {}
+        body: dict[str, object] = {}
+        if self.said.remove_second_factor:
+            body["remove_second_factor"] = True
         if self.said.password is not None:
             warn_secret_shown("the password")
             body["password"] = self.said.password
@@ -99,12 +101,16 @@ class Account:
                 (said.stop_forwarding, "/forwarding"), (said.stop_filters, "/active-filter"),
                 (said.delete_filter, "/filters/" + path_part(said.delete_filter)),
                 (said.clear_identity, "/identity-addresses/" + path_part(said.clear_identity)),
+                (said.clear_signature, "/identity-signatures/" + path_part(said.clear_signature)),
                 (said.stop_deleting, "/retention/" + path_part(said.stop_deleting)),
                 (said.unshare, "/shares/" + path_part(said.unshare))):
             if is_wanted:
                 self.admin.text("DELETE", self.page + route)
         if said.stop_vacation:
             self.admin.text("PUT", self.page + "/vacation", {"isEnabled": False})
+        for route, names in ("/pauses/", said.confirm), ("/share-pauses/", said.confirm_share):
+            for name in names or ():
+                self.admin.text("DELETE", self.page + route + path_part(name))
         answer = self.admin.get(self.page + "/review")
         self.report(answer, security.review_lines(said.name, answer))
         return 1 if answer["unread"] else 0
@@ -159,8 +165,9 @@ class Account:
             print_json({"name": account["name"], "second_factor": account.get("second_factor")})
 
     def block(self) -> None:
+        pause = {"pause_forwarding": True} if self.said.pause_forwarding else {}
         self.change("PUT", self.page + "/access",
-                    {"blocked": self.said.why or user_list.BLOCKED}, "blocked")
+                    {"blocked": self.said.why or user_list.BLOCKED, **pause}, "blocked")
 
     def unblock(self) -> None:
         self.change("PUT", self.page + "/access", {"blocked": None}, "unblocked")

@@ -88,6 +88,9 @@ def grant(r: Recreation, owner: SavedAccount, rights: list[tuple[str, Json]]) ->
             who = grantee(r, owner, folder, entry)
             letters = "".join(c for bit, c in enumerate(RIGHTS) if entry["rights"] >> bit & 1)
             what = "the rights of %s to the folder %s of %s" % (who, folder, owner.name)
+            if who and entry.get("paused"):
+                r.omit(what, "securing had paused them")
+                continue
             with r.trying(what):
                 if who and not has_entry(session, folder, who):
                     session.imap.ask(b"SETACL %s %s %s" % (wire_name(folder), quote(who),

@@ -9,6 +9,7 @@ from tidemark.admin import Json, path_part
 from tidemark.backup.back import SENDING
 from tidemark.backup.recreation import Recreation
 from tidemark.backup.saved import ADDRESSES, words_of
+from tidemark.messages import Trouble
 from tidemark.migrate.admin import page_of
 
 FORWARDING = SENDING + "forwarding"
@@ -48,6 +49,9 @@ def send_singly(r: Recreation, name: str, row: Json, entries: dict[str, str]) ->
         r.admin.ask("PUT", page_of(name, "/role"), {"role": ROLES[row["role"]]})
     now = r.find(page_of(name)) or {}
     remove_passwords(r, name, now)
+    if row.get("paused") or row.get("block_pauses"):
+        raise Trouble("the forwarding or the filters of %s were paused, which needs a finalized "
+                      "cluster; finalize it, delete the account, and restore it again" % name)
     forwarding, factor = words_of(entries.get(FORWARDING, "")), row["second_factor"]
     bodies = {
         "/groups": row["groups"] and {"groups": row["groups"]},

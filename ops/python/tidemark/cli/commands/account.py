@@ -48,16 +48,17 @@ COMMAND = Command(
      Verb("secure", "lock out an intruder who has an account's password",
           "account.verbs:Account.secure",
           """Generates a new password, and ends all application passwords, sessions, access
-          tokens, push subscriptions and open submissions. It then shows the forwarding, filters
-          and shares that an intruder may have left. An account without a local password gets one
-          only if you specify it.""", (NAME,),
+          tokens, push subscriptions and open submissions. It pauses forwarding, sending by
+          filters, the vacation reply and recent shares, and shows what an intruder may have left.
+          An account without a local password gets one only if you specify it.""", (NAME,),
           (Option("--ask-password", "", """Prompt for the new password, or read it from
-                  stdin."""), SECRET[-1]),
+                  stdin."""), SECRET[-1],
+           Option("--remove-second-factor", "", "Also remove the account's second factor.")),
           "With --json, the command prints the response of the admin API instead."),
-     Verb("review", "show or remove what an intruder may have left",
+     Verb("review", "show, remove or confirm what an intruder may have left",
           "account.verbs:Account.review",
           """Shows the account's forwarding, filters, vacation reply, Bcc and Reply-To addresses,
-          retention periods, shares and second factor, after removing those that the options name.
+          signatures, retention periods, shares and second factor, after applying the options.
           The exit code is 1 if a part could not be read.""", (NAME,),
           (Option("--stop-forwarding", "", "Stop forwarding the account's mail."),
            Option("--stop-filters", "", "Deactivate the active Sieve script."),
@@ -65,9 +66,14 @@ COMMAND = Command(
            Option("--stop-vacation", "", "Turn off the vacation reply."),
            Option("--clear-identity", "ID", "Remove this JMAP identity's Bcc and Reply-To.",
                   default=""),
+           Option("--clear-signature", "ID", "Remove this JMAP identity's signature.", default=""),
            Option("--stop-deleting", "FOLDER", "Keep this folder's messages forever.", default=""),
            Option("--unshare", "WHO", "Remove this user or group from the ACLs of all folders.",
-                  default="")),
+                  default=""),
+           Option("--confirm", "SETTING", "End the pause of forwarding, filters or vacation.",
+                  repeat=True),
+           Option("--confirm-share", "WHO", "End the pause of the shares with this user or group.",
+                  repeat=True)),
           "With --json, the command prints the response of the admin API instead."),
      Verb("app-password", "list, create or revoke application passwords",
           "account.verbs:Account.app_password",
@@ -157,6 +163,8 @@ COMMAND = Command(
           """Rejects all logins to the account, with any kind of credentials, and ends its
           sessions. Rejected clients receive the text WHY. Mail is still delivered, and master
           users can still log in to the account.""", (NAME, Word("WHY", "why")),
+          (Option("--pause-forwarding", "", """Until the block ends, send no mail for the account's
+                  forwarding, filters or vacation reply.""", yields=True),),
           json=DONE % "blocked"),
      Verb("unblock", "allow logins to a blocked account again", "account.verbs:Account.unblock",
           "", (NAME,), json=DONE % "unblocked"),
