@@ -141,7 +141,6 @@ class Trial:
         """From the first restart on, the bodies of expunged messages are deleted immediately."""
         self.system.server.environment["TIDEMARK_ARGS"] += " --collect-after 2"
         self.record_disk("settled")
-        self.expunge(1 / 10)
         self.erase(1)
         self.record_disk("erased")
         self.rebuild()
@@ -149,6 +148,8 @@ class Trial:
         if len(self.system.nodes) > 1:
             self.replace_node()
             self.record_disk("replaced", slice(-1, None))
+        self.expunge(1 / 10)
+        self.erase(1)  # replaces the first one's cost
         self.expunge(1 - (2 / 3) / (9 / 10))
         self.record_disk("expunged")
         self.erase(ERASED_ACCOUNTS)
