@@ -233,6 +233,7 @@ int bulk_open_read_only(const char *dir, struct bulk **ret, struct buf *why)
 
 	b->fd = -1;
 	b->dir = mem_strdup(dir);
+	b->decompressed = chunk_cache_new();
 	pthread_mutex_init(&b->lock, NULL);
 	pthread_mutex_init(&b->directory_lock, NULL);
 	if (refresh_files(b, true) < 0 && errno != ENOENT) {
@@ -267,6 +268,7 @@ void bulk_close(struct bulk **ret)
 		close(b->fd);
 	pthread_mutex_destroy(&b->lock);
 	pthread_mutex_destroy(&b->directory_lock);
+	chunk_cache_free(&b->decompressed);
 	free(b->needed);
 	free(b->added);
 	direct_write_free(&b->direct);

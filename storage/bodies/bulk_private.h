@@ -8,6 +8,7 @@
 
 #include "storage/base/direct_write.h"
 #include "storage/bodies/bulk.h"
+#include "storage/bodies/chunk_cache.h"
 
 #include <pthread.h>
 
@@ -19,6 +20,7 @@ struct needed_file {
 struct bulk {
 	/* Fixed. */
 	char *dir;
+	struct chunk_cache *decompressed;
 	uint64_t file_bytes;
 	uint32_t last_inherited; /* this process writes only files above it */
 

@@ -95,14 +95,19 @@ int bulk_read_record(struct bulk *b, struct span key, const struct bulk_place *p
 	return rc == OK && !span_eq(header.key, key) ? ERR_CORRUPT : rc;
 }
 
+/* The record of a cached chunk is still read and verified, so that the cache hides no damage. */
 static int read_compressed(struct bulk *b, const struct bulk_place *p, void *to)
 {
 	struct buf record = { 0 };
 	struct chunk_header header;
 	int rc = read_record(b, p, &record, &header);
 
-	if (rc == OK && !chunk_record_decode(buf_span(&record), &header, to))
-		rc = ERR_CORRUPT;
+	if (rc == OK && !chunk_cache_get(b->decompressed, p, to)) {
+		if (chunk_record_decode(buf_span(&record), &header, to))
+			chunk_cache_put(b->decompressed, p, to);
+		else
+			rc = ERR_CORRUPT;
+	}
 	buf_free(&record);
 	return rc;
 }

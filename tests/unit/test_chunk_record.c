@@ -1,5 +1,6 @@
 /* The records of compressed files in bulk/, and the choice of the files to empty. */
 #include "storage/bodies/bulk_choice.h"
+#include "storage/bodies/chunk_cache.h"
 #include "storage/bodies/chunk_record.h"
 
 #include <check.h>
@@ -28,6 +29,27 @@ START_TEST(a_record_returns_its_key_and_chunk)
 	ck_assert(chunk_record_decode(buf_span(&record), &header, chunk));
 	ck_assert_str_eq(chunk, text);
 	buf_free(&record);
+}
+END_TEST
+
+START_TEST(the_cache_returns_a_chunk_only_for_its_own_place)
+{
+	struct chunk_cache *cache = chunk_cache_new();
+	const struct bulk_place place = { BULK_COMPRESSED | 1, sizeof(text), 100, 7, 50 };
+	struct bulk_place others[] = { place, place, place, place };
+	char chunk[sizeof(text)] = "";
+
+	others[0].file++;
+	others[1].at++;
+	others[2].sum += UINT64_C(1) << 32;
+	others[3].bytes--;
+	ck_assert(!chunk_cache_get(cache, &place, chunk));
+	chunk_cache_put(cache, &place, text);
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		ck_assert(!chunk_cache_get(cache, &others[i], chunk));
+	ck_assert(chunk_cache_get(cache, &place, chunk));
+	ck_assert_str_eq(chunk, text);
+	chunk_cache_free(&cache);
 }
 END_TEST
 
@@ -96,6 +118,7 @@ int main(void)
 	TCase *t = tcase_create("chunk_record");
 
 	tcase_add_test(t, a_record_returns_its_key_and_chunk);
+	tcase_add_test(t, the_cache_returns_a_chunk_only_for_its_own_place);
 	tcase_add_test(t, zstd_reads_a_record);
 	tcase_add_test(t, each_flipped_bit_and_each_truncation_is_detected);
 	tcase_add_test(t, eight_short_files_of_a_partition_are_merged_without_longer_ones);
