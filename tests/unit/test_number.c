@@ -277,6 +277,22 @@ static const Tm__OpResult *set_rights_op(void)
 	return op(TM__OP__WHAT_SET_RIGHTS, &s);
 }
 
+static const Tm__OpResult *pause_shares_op(void)
+{
+	Tm__ChangePause p = TM__CHANGE_PAUSE__INIT;
+
+	p.pause_shares = true;
+	return op(TM__OP__WHAT_CHANGE_PAUSE, &p);
+}
+
+static const Tm__OpResult *confirm_share_op(void)
+{
+	Tm__ChangePause p = TM__CHANGE_PAUSE__INIT;
+
+	p.confirm_share = TEXT("anyone");
+	return op(TM__OP__WHAT_CHANGE_PAUSE, &p);
+}
+
 static const Tm__OpResult *own_seen_op(void)
 {
 	return set_metadata(ENTRY_SEEN, "own");
@@ -684,6 +700,9 @@ static const struct line {
 	{ TM__OP__WHAT_SET_METADATA, metadata_op, NONE },
 	{ TM__OP__WHAT_COUNT_RECIPIENTS, count_recipients_op, DRAWS },
 	{ TM__OP__WHAT_SET_RIGHTS, set_rights_op, DRAWS },
+	{ TM__OP__WHAT_CHANGE_PAUSE, pause_shares_op, DRAWS },
+	{ TM__OP__WHAT_CHANGE_PAUSE, confirm_share_op, DRAWS },
+	{ TM__OP__WHAT_CHANGE_PAUSE, confirm_share_op, NONE },
 	{ TM__OP__WHAT_SET_METADATA, own_seen_op, DRAWS }, /* all flags may have changed */
 	{ TM__OP__WHAT_STORE_FLAGS, guest_reads_op, FOR_ANOTHER },
 	{ TM__OP__WHAT_STORE_FLAGS, guest_reads_op, NONE },
