@@ -46,7 +46,7 @@ NO_SETTING = {
     "CountersRow": "uidnext highestmodseq exists unseen deleted bytes deleted_bytes horizon given "
                    "vanished_rows recent_from keywords_version floor apart mine overflow_uid",
     "TABLE": "POINTER PARTITION USAGE TOMBSTONE THREADREF DEDUP VANISHED CANDIDATE PURGE SHARE "
-             "OUTBOX VISITOR HISTORY FLAGGING DEPARTURE FLAG_LOG AUDIT",
+             "OUTBOX VISITOR HISTORY FLAGGING DEPARTURE FLAG_LOG AUDIT RECEIPT",
     "ENTRY": "RULE_CHANGE SUBMISSIONS IMPORT SIEVE_SENT"}
 MAIL = {"TABLE": "KEYWORD BODYREF MESSAGE FLAGS BODY SHAPE NOTE OWN COLD PACK"}
 REPORTED = {"DirectoryRow": "token push"}
