@@ -35,11 +35,6 @@ static int conclude_lookup(const struct entry_lookup *k, enum users_said said, c
 	return LDAP_SUCCESS;
 }
 
-static bool is_user_disabled(const struct entry_lookup *k)
-{
-	return ldap_entry_is_disabled(ldap_link_handle(k->link), k->entry, time(NULL));
-}
-
 /* ---- passwords ---- */
 
 /* Active Directory reports these reasons only for the correct password. It reports a lockout (775)
@@ -68,7 +63,7 @@ static int explain_failed_bind(const struct entry_lookup *k)
 /* Only the correct password reveals that an account is disabled. */
 static int verify_by_bind(const struct entry_lookup *k)
 {
-	bool is_disabled = is_user_disabled(k);
+	bool is_disabled = k->finding->is_disabled;
 	int rc = ldap_link_bind(k->link, k->dn, ask_secret(k->question));
 
 	if (rc == LDAP_SUCCESS)
@@ -156,9 +151,10 @@ static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, boo
 	k->finding->name = ldap_entry_text(handle, k->entry, k->options->name_attribute);
 	if (k->dn == NULL || k->dn[0] == '\0' || k->finding->name == NULL)
 		return refuse_flawed_entry(k, "the entry has no readable ldap.name-attribute");
+	k->finding->is_disabled = ldap_entry_is_disabled(handle, k->entry, time(NULL));
 	if (k->question->about == USERS_PASSWORD)
 		return verify_by_bind(k);
-	if (k->question->about == USERS_ACCESS && is_user_disabled(k))
+	if (k->question->about == USERS_ACCESS && k->finding->is_disabled)
 		return conclude_lookup(k, USERS_BLOCKED, DISABLED_TEXT);
 	k->finding->said = USERS_YES;
 	return k->question->wants_quota ? read_settings(k) : LDAP_SUCCESS;

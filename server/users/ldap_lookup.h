@@ -13,6 +13,7 @@
 struct ldap_finding {
 	enum users_said said;
 	char *name;         /* of the account, or NULL */
+	bool is_disabled;   /* with a name: the entry's state, whatever the question was */
 	char **groups;      /* as in struct users_answer */
 	struct quota quota; /* likewise */
 	const char *why;    /* likewise; a constant */

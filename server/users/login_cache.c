@@ -1,5 +1,6 @@
 #include "server/users/login_cache.h"
 
+#include "storage/base/idna.h"
 #include "storage/base/secret_code.h"
 
 #include <assert.h>
@@ -28,6 +29,7 @@ struct place {
 struct person {
 	char *account, *called;
 	bool mail_elsewhere;
+	unsigned bans; /* enum login_ban */
 	struct quota quota;
 	char **groups;
 	struct secret secrets[SECRETS_MAX];
@@ -163,7 +165,8 @@ enum cached login_cache_look(struct login_cache *c, const struct login *l, uint6
 	struct person *p = g_hash_table_lookup(c->people, l->account);
 	const struct secret *s = NULL;
 
-	if (p == NULL)
+	if (p == NULL || p->called == NULL ||
+	    (l->secret.at != NULL && login_cache_is_banned(c, p->called)))
 		return CACHED_NOT;
 	uint64_t since = p->there_ms;
 	if (l->secret.at != NULL) {
@@ -266,4 +269,33 @@ void login_cache_block(struct login_cache *c, const char *account)
 
 	for (int i = 0; p != NULL && i < SECRETS_MAX; i++)
 		forget_secret(p, &p->secrets[i]);
+}
+
+/* ---- bans ---- */
+
+/* A directory may spell a name differently from the account that it opens. */
+static char *name_for_ban(const char *account)
+{
+	g_autofree char *lower = g_utf8_validate(account, -1, NULL) ? g_utf8_strdown(account, -1)
+								    : g_strdup(account);
+
+	return idna_address_to_ascii(lower);
+}
+
+void login_cache_set_ban(struct login_cache *c, const char *account, enum login_ban ban,
+			 bool applies)
+{
+	g_autofree char *name = name_for_ban(account);
+	struct person *p = applies ? take_person(c, name) : g_hash_table_lookup(c->people, name);
+
+	if (p != NULL)
+		p->bans = applies ? p->bans | ban : p->bans & ~(unsigned)ban;
+}
+
+bool login_cache_is_banned(const struct login_cache *c, const char *account)
+{
+	g_autofree char *name = name_for_ban(account);
+	const struct person *p = g_hash_table_lookup(c->people, name);
+
+	return p != NULL && p->bans != 0;
 }

@@ -55,4 +55,12 @@ void login_cache_wrong(struct login_cache *c, const struct login *l);
 /* The account may not log in: forget all its passwords. */
 void login_cache_block(struct login_cache *c, const char *account);
 
+/* The reasons for which an account may not log in with any credential. */
+enum login_ban { LOGIN_BAN_DISABLED = 1, LOGIN_BAN_REMOVED = 2 };
+/* Records whether the reason applies to the account, as the server calls it. While one does, no
+ * cached password opens the account, under any of its login names. */
+void login_cache_set_ban(struct login_cache *c, const char *account, enum login_ban ban,
+			 bool applies);
+bool login_cache_is_banned(const struct login_cache *c, const char *account);
+
 #endif

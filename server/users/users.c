@@ -176,12 +176,27 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 
 	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
 		return;
+	if (q->wants_quota || said == USERS_YES)
+		login_cache_set_ban(u->cache, q->account, LOGIN_BAN_REMOVED, said == USERS_NO);
 	if (said == USERS_BLOCKED)
 		login_cache_block(u->cache, q->account);
 	else if (said != USERS_YES)
 		login_cache_wrong(cache_for(u, q), &l);
 	else
 		login_cache_right(cache_for(u, q), &l, &right, clock_boot_ms());
+}
+
+void users_record_disabled(struct users *u, const char *account, bool is_disabled)
+{
+	login_cache_set_ban(u->cache, account, LOGIN_BAN_DISABLED, is_disabled);
+}
+
+/* Returns the result of a question that no server has answered, and the cache cannot grant. */
+static enum users_said said_without_answer(const struct users *u, const struct ask *q)
+{
+	return q->about == USERS_ACCESS && login_cache_is_banned(u->cache, q->account)
+		       ? USERS_BLOCKED
+		       : USERS_UNAVAILABLE;
 }
 
 static void end_cached(struct users *u, struct ask *q, const struct login_said *cached)
@@ -209,7 +224,7 @@ static void end_without(struct users *u, struct ask *q)
 		end_cached(u, q, &cached);
 	} else {
 		q->answer.guessed = c == CACHED_OTHER;
-		end(u, q, USERS_UNAVAILABLE);
+		end(u, q, said_without_answer(u, q));
 	}
 }
 
@@ -255,7 +270,7 @@ static void tell_late(struct users *u, struct ask *q)
 	if (look(u, q, &cached) >= CACHED_OLD && (down || q->about == USERS_NAME))
 		tell_early(u, q, USERS_YES, &cached);
 	else
-		tell_early(u, q, q->asker.waits ? USERS_LATE : USERS_UNAVAILABLE, NULL);
+		tell_early(u, q, q->asker.waits ? USERS_LATE : said_without_answer(u, q), NULL);
 }
 
 static void tell_late_ones(struct users *u)
@@ -349,7 +364,7 @@ static void begin(struct message *m, void *receiver)
 	}
 	q->share = fair_claim(u->questions, q->client, 1);
 	if (q->share == NULL) {
-		end(u, q, USERS_UNAVAILABLE);
+		end(u, q, said_without_answer(u, q));
 		return;
 	}
 	q->late_ms = clock_boot_ms() + u->options.timeout_ms;

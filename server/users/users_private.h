@@ -53,6 +53,8 @@ static inline struct span ask_secret(const struct ask *q)
 
 /* What this source says; after NO the next one is asked. `called` may be NULL. */
 void users_answer(struct users *u, struct ask *q, enum users_said said, const char *called);
+/* Records the state of the account's entry, so that an outage does not let a disabled user in. */
+void users_record_disabled(struct users *u, const char *account, bool is_disabled);
 /* It says nothing; `down`: nobody can be reached there. */
 void users_unanswered(struct users *u, struct ask *q, bool down);
 /* So long a source may take: who asks has been told long before. */

@@ -236,6 +236,23 @@ def test_a_server_that_dies_midway_leaves_the_cache(new_slapd: NewSlapd) -> None
         assert site.server.wait_end(45) == 0  # The request would wait for 60 seconds.
 
 
+def test_an_outage_does_not_let_a_disabled_or_removed_user_back_in(new_slapd: NewSlapd) -> None:
+    slapd, kim = new_slapd(), "kim@example.org"
+    slapd.add_user("kim", mail="Kim@Example.org")
+    with LdapSite([slapd.url], {"timeout": "60s"}, **MAPPINGS) as site:
+        assert {site.log_in(name) for name in (JOE, ANN, kim, "kim")} == {"OK"}
+        apps = {name: site.app_password(name) for name in (JOE, ANN, kim)}
+        for uid, state in (("kim", "TRUE"), ("joe", "TRUE"), ("joe", "FALSE")):
+            slapd.replace(user_dn(uid), "nsAccountLock", state)
+            assert site.deliver(uid + "@example.org") == 250
+        slapd.change(user_dn("ann"), "delete")
+        assert site.deliver(ANN) == 550
+        slapd.kill()
+        assert {site.log_in(name) for name in (ANN, kim, "kim")} == {UNAVAILABLE}
+        assert [site.log_in(*login) for login in apps.items()] == ["OK", BLOCKED, BLOCKED]
+        assert site.log_in(JOE) == "OK" and site.deliver(kim) == 250
+
+
 def test_the_next_server_replaces_a_frozen_or_stopped_one(new_slapd: NewSlapd) -> None:
     first, second = new_slapd(), new_slapd()
     first.freeze()  # in the TLS handshake

@@ -147,6 +147,19 @@ START_TEST(a_blocked_account)
 }
 END_TEST
 
+START_TEST(a_ban_lasts_until_each_reason_has_ended)
+{
+	const char *ascii = "joe@xn--bcher-kva.example", *unicode = "Joe@Bücher.example";
+
+	login_cache_set_ban(cache, unicode, LOGIN_BAN_DISABLED, true);
+	login_cache_set_ban(cache, unicode, LOGIN_BAN_REMOVED, true);
+	login_cache_set_ban(cache, ascii, LOGIN_BAN_REMOVED, false);
+	ck_assert(login_cache_is_banned(cache, ascii));
+	login_cache_set_ban(cache, ascii, LOGIN_BAN_DISABLED, false);
+	ck_assert(!login_cache_is_banned(cache, unicode));
+}
+END_TEST
+
 START_TEST(a_name_that_two_people_use)
 {
 	const struct login a = at("info", "a", "imap", ""), b = at("info", "b", "imap", "");
@@ -209,6 +222,7 @@ int main(void)
 	tcase_add_test(tc, it_counts_where_it_was_right);
 	tcase_add_test(tc, the_oldest_place_gives_way);
 	tcase_add_test(tc, a_blocked_account);
+	tcase_add_test(tc, a_ban_lasts_until_each_reason_has_ended);
 	tcase_add_test(tc, a_name_that_two_people_use);
 	tcase_add_test(tc, who_exists);
 	tcase_add_test(tc, the_table_is_bounded);
