@@ -38,8 +38,17 @@ def test_the_export_of_google_workspace(read):
     assert read("mail", GOOGLE) == [("a@x.org", "", False), ("b@x.org", "", True)]
 
 
+@pytest.mark.parametrize("text", [
+    "userPrincipalName,displayName,accountEnabled\na@x.org,Ann,True\nb@x.org,Bob,False\n",
+    "Block credential,City,User principal name\nFalse,Rome,a@x.org\nTrue,Oslo,b@x.org\n"])
+def test_the_exports_of_microsoft_365(read, text):
+    assert read("users", text) == [("a@x.org", None, False), ("b@x.org", None, True)]
+
+
 @pytest.mark.parametrize("mask", ["****", "••••••", "{PLAIN}****", "xxxxxx", "Som*****", "<hidden>",
-                                  "[REDACTED]", "N/A", "-", "########", "#NAME?"])
+                                  "[REDACTED]", "N/A", "-", "########", "#NAME?", "null", "None",
+                                  "(not set)", "*** hidden ***", "VALUE-BLOCKED", "*LK*",
+                                  "System.Security.SecureString"])
 def test_a_mask_is_no_password(read, mask):
     for scheme in ("", "PLAIN"):
         assert read("users", "a,%s\nb,x*y**z\n" % mask, scheme) == [
@@ -49,7 +58,8 @@ def test_a_mask_is_no_password(read, mask):
 @pytest.mark.parametrize("heading, good, bad", [
     ("active", "1", "0"), ("is_active", "t", "f"), ("AccountEnabled", "TRUE", "FALSE"),
     ("Status", "Active", "locked"), ("disabled", "", "y"), ("Gesperrt", "nein", "ja"),
-    ("Block credential", "False", "True"), ("enabled", "1.0", "0.0")])
+    ("Block credential", "False", "True"), ("enabled", "1.0", "0.0"),
+    ("userAccountControl", "66048", "514")])
 def test_a_status_is_heeded(read, heading, good, bad):
     text = "%s,%s\na,pw1,%s\nb,pw2,%s\n" % ("%s", heading, good, bad)
     assert read("users", text % "username,password") == [
@@ -78,6 +88,8 @@ def test_a_status_is_heeded(read, heading, good, bad):
      {"columns": {"forward": "ignore"}}, [("a", None, False)]),
     ("users", "nimi,sana,tila\na,pw,1", "--column 3=", {"columns": {
         "tila": "disabled", "nimi": "name", "sana": "password"}}, [("a", "{PLAIN}pw", True)]),
+    ("users", "upn,displayName\na@x,Ann", "--column displayName=ignore",
+     {"columns": {"displayName": "ignore"}}, [("a@x", None, False)]),
     ("mail", "email,paid\na@x,no", "--column paid=active", {"columns": {"paid": "active"}},
      [("a@x", "", True)]),
     ("aliases", "alias,goto,cc\na@x,b@x,c@x", "contains addresses", {"columns": {"cc": "target"}},
@@ -105,6 +117,7 @@ def test_a_row_whose_status_is_in_doubt_stops_the_import(read, capsys, text):
     ("users", "id,user,password,email\n1,a,p,a@x.org", "headings: id, email"),
     ("users", "a,Welcome1\nb,Welcome1\nc,Welcome1", "3 accounts have the same password"),
     ("mail", "a,,Welcome1\nb,,Welcome1\nc,,Welcome1", "3 accounts have the same password"),
+    ("users", "Osoite,Osasto\na@x,Sales", "'Osasto' is not known to contain passwords"),
     ("users", "a,****", "a mask"), ("aliases", "alias,goto,note\na@x,b@x,old", "headings: note")])
 def test_only_a_strict_import_stops_for_a_warning(read, capsys, kind, text, warning):
     assert read(kind, text) and warning in capsys.readouterr().err

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 
 from tidemark.account_names import name_key
 from tidemark.cli.parser import Given
-from tidemark.lists import Row, Table, heading_word
+from tidemark.lists import Row, Table, heading_word, kind_of
 from tidemark.messages import Trouble, counted, say
 
 YES = "1 y yes t true on ja j wahr oui vrai si sí verdadero ✓ ✔".split()
@@ -33,8 +33,11 @@ HARMLESS = re.compile(r"id|uid|gid|(domain|user|account|mailbox|alias|employee)i
 ADDRESS = re.compile(r"[^\s@]+@[\w.-]*\w(?![\w./-])")
 STARS = re.compile(r"(\{[\w.-]+\})?[*•●·∗]{2,}|[^{$]*[*•●∗]{4}.*")
 OTHER_MASKS = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(name\?|ref!|value!)|"
-                         r"\**[<\[(]?(redacted|hidden|masked|not shown|unchanged)[>\])]?\**|"
-                         r"[<\[(](none|null|empty|encrypted|password)[>\])]", re.I)
+                         r"\** ?[<\[(]?(redacted|hidden|masked|not shown|unchanged)[>\])]? ?\**|"
+                         r"[<\[(](none|null|empty|not set|encrypted|password)[>\])]|"
+                         r"none|null|nan|undefined|value-blocked|"
+                         r"system\.(security\.securestring|byte\[\])|\*lk\*", re.I)
+ACCOUNT_DISABLED_BIT = 2  # of userAccountControl
 SHARED_FROM = 3  # accounts with the same password
 VALUES_SHOWN = 5
 
@@ -77,6 +80,8 @@ def says_disabled(kind: str, value: str) -> bool | None:
     is the good one, and "active" under "locked" can describe the lock."""
     if value in DISABLED:
         return True
+    if kind == "flags":
+        return bool(int(value) & ACCOUNT_DISABLED_BIT) if value.isdecimal() else None
     if kind == "disabled":
         return True if value in YES else False if value in (*NO, *EMPTY) else None
     if kind == "status" and value.isdigit():
@@ -171,6 +176,18 @@ class Review:
                        shlex.quote(value + "=disabled"), column_option(table, at, "ignore")))
 
     # ---- passwords ----
+
+    def assumed_passwords(self, table: Table, at: int) -> None:
+        """Takes a column that holds the passwords only by its position."""
+        if not table.title(at) or kind_of(table.title(at)) == "password" or table.is_taken(at):
+            return
+        text = "the column '%s' is not known to contain passwords" % table.title(at)
+        advice = "pass %s or %s" % (column_option(table, at, "password"),
+                                    column_option(table, at, "ignore"))
+        if HARMLESS.fullmatch(heading_word(table.title(at))):
+            self.stops.append("%s; %s" % (text, advice))
+        else:
+            self.warn("%s, but is read as such; %s" % (text, advice))
 
     def passwords(self, passwords: Iterable[tuple[int, str]], masked: list[int]) -> None:
         """Takes the line number and the password of each account, and the lines with a mask."""

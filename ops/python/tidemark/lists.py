@@ -29,7 +29,8 @@ HEADINGS = {
     "name": "username user login loginname account accountname mailbox benutzername benutzer konto "
             "postfach utilisateur identifiant usuario email emailaddress emailadresse mail "
             "mailaddress mailadresse address adresse adresseemail courriel correo userid name "
-            "usernames users accounts mailboxes emails addresses names primaryemail".split(),
+            "usernames users accounts mailboxes emails addresses names primaryemail "
+            "primarysmtpaddress userprincipalname".split(),
     "password": "password passwordhash hash pass passwd pwd pw crypt passwort kennwort motdepasse "
                 "contraseña oldpassword sourcepassword userpassword".split(),
     "old": "oldname old olduser oldusername oldlogin oldaccount source sourcename".split(),
@@ -43,6 +44,7 @@ STATUS_HEADINGS = {
     "disabled": "(disabled?|inactive|deactivated|suspended|locked|blocked|banned|deleted|archived|"
                 "expired)(at|on)?|nologin|blockcredential|inaktiv|deaktiviert|gesperrt",
     "status": "status|state|statut|estado|zustand|zimbraaccountstatus",
+    "flags": "useraccountcontrol",  # Active Directory's bits
 }
 STATUS_PREFIX = "(is)?(account|user|mailbox|alias|login|signin|konto)?(is)?"
 HEADING_UNIT = re.compile(r"[\s_(\[]+(?:in )?([KMGT]i?B|bytes)[)\]]?$", re.I)
@@ -248,7 +250,8 @@ def is_unknown_heading(rows: list[Row]) -> bool:
     return (len(rows) > 1 and first.separator != ":"
             and all(ADDRESS.fullmatch(row.cell(0)) for row in rows[1:])
             and all(re.fullmatch(r"([^\W\d]|[ '()-])*", cell) for cell in first.cells)
-            and (first.cells[0][:1].isupper() or any(map(kind_of, first.cells))))
+            and (first.cells[0][:1].isupper() or any(map(kind_of, first.cells))
+                 or any(heading_word(cell).endswith("name") for cell in first.cells)))
 
 
 def is_title(row: Row) -> bool:

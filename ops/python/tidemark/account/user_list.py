@@ -269,6 +269,9 @@ def read_users(path: str, scheme: str, rules: Rules) -> UserList:
     is_plaintext = not scheme and has_plaintext(table, rows)
     if is_plaintext:
         say("the list contains no password hashes, so its passwords are read as plaintext")
+    column = password_column(table)
+    if (is_plaintext or scheme) and column is not None and not table.heading:
+        review.assumed_passwords(table, column)
     found = UserList([], [], [f.name for f in rows if not may_log_in(f)])
     first: dict[str, Line] = {}
     has_addresses = all("@" in f.name for f in rows if f.password) and any(f.password for f in rows)
