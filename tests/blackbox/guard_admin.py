@@ -82,7 +82,8 @@ VOLATILE = {"id", "created", "uidvalidity", "now", "password_set", "password_set
 
 def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
-    route = route.replace("shares/{id}", "shares/" + GUEST)
+    for shares in "shares/", "share-pauses/":
+        route = route.replace(shares + "{id}", shares + GUEST)
     return route.format(name=name, app="old", script="mine", id=1, token="none", host="none",
                         folder="INBOX", setting="filters",
                         domain=name.rpartition("@")[2]).split(" ", 1)
@@ -183,9 +184,11 @@ class Route(Row):
         if "/identity-" in self.route:
             user.imap(r'SETMETADATA "" (/private/vendor/tidemark/jmap/identity/1 '
                       r'"{\"email\":\"\"}")')
-        if "/shares/" in self.route:
+        if "/share" in self.route:
             site.admin.request("POST", "/accounts", {"name": GUEST, "password": None})
             user.imap("SETACL INBOX %s lr" % GUEST)
+        if "/share-pauses/" in self.route:
+            site.admin.checked("POST", user.page + "/secure", {"password": "pw"})
         if self.route == RESTORE:
             user.put("/keep-deleted", {"days": 1})
             assert site.deliver(user) == 250

@@ -131,6 +131,8 @@ def test_shares_are_paused_in_all_folders(site: Site) -> None:
     acl = user.imap("GETACL INBOX").one("ACL").raw.decode()
     assert spy.name not in acl and "-" + friend.name in acl
 
+    assert site.admin.request("DELETE", user.page + "/share-pauses/nobody")[0] == 404
+    assert "confirmed" not in json.dumps(user.get("/audit"))
     tool(site, "account", "review", user.name, "--confirm-share", friend.name)
     assert friend.imap('LIST "" ' + inbox).all("LIST")
     user.imap("SETACL a %s +l" % spy.name)

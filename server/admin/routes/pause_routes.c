@@ -6,6 +6,7 @@
 /* In the arena of its ask. */
 struct pause_confirmation {
 	struct pending *pending;
+	uint64_t account; /* its id */
 	Tm__ChangePause change;
 };
 
@@ -28,9 +29,49 @@ json_t *pause_names_json(uint32_t bits)
 	return names;
 }
 
-static void on_paused_account(void *data, struct ask *a, const Tm__ReadFrame *f)
+static void send_confirmation(const struct pause_confirmation *c, struct ask *a)
+{
+	struct pending *p = c->pending;
+	Tm__Op *op = ask_op(a, p->key, TM__OP__WHAT_CHANGE_PAUSE);
+
+	op->asker = p->self;
+	op->account_id = c->account;
+	*op->change_pause = c->change;
+	p->change = "paused setting of an account confirmed";
+	ask_needs(a, FEATURE_PAUSES);
+	ask_send_op(a, pending_changed, p);
+}
+
+static bool has_paused_share(const Tm__MailboxList *list, const char *identifier)
+{
+	for (size_t i = 0; i < list->n_mailboxes; i++) {
+		const Tm__RightsRow *acl = list->mailboxes[i]->others;
+
+		for (size_t k = 0; acl != NULL && k < acl->n_entries; k++)
+			if (acl->entries[k]->paused != 0 &&
+			    strcmp(acl->entries[k]->identifier, identifier) == 0)
+				return true;
+	}
+	return false;
+}
+
+/* The op succeeds for any identifier, so a mistyped one must be refused here. */
+static void on_paused_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	const struct pause_confirmation *c = data;
+
+	if (f->list == NULL)
+		pending_failed(c->pending, f->outcome);
+	else if (f->list->others_left_out || has_paused_share(f->list, c->change.confirm_share))
+		send_confirmation(c, a);
+	else
+		pending_error(c->pending, HTTP_NOT_FOUND,
+			      "no share is paused under this name; the review shows the names");
+}
+
+static void on_paused_account(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct pause_confirmation *c = data;
 	struct pending *p = c->pending;
 
 	if (f->outcome != TM__OUTCOME__DONE || f->account == NULL) {
@@ -38,15 +79,13 @@ static void on_paused_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 	} else if (p->right == ADMIN_DOMAIN && restrictions_has_operator_block(f->account)) {
 		pending_error(p, HTTP_FORBIDDEN,
 			      "the operator has blocked this account, so its settings stay paused");
+	} else if (c->change.confirm != 0) {
+		c->account = f->account->id;
+		send_confirmation(c, a);
 	} else {
-		Tm__Op *op = ask_op(a, p->key, TM__OP__WHAT_CHANGE_PAUSE);
-
-		op->asker = p->self;
-		op->account_id = f->account->id;
-		*op->change_pause = c->change;
-		p->change = "paused setting of an account confirmed";
-		ask_needs(a, FEATURE_PAUSES);
-		ask_send_op(a, pending_changed, p);
+		c->account = f->account->id;
+		ask_read(a, p->key, TM__READ__WHAT_LIST)->list->rights = true;
+		ask_send_read(a, on_paused_folders, c);
 	}
 }
 
@@ -64,7 +103,7 @@ static void begin_confirmation(struct account_routes *a, struct request *r, uint
 		return;
 	struct pause_confirmation *c = arena_alloc(ask_arena(p->ask), sizeof(*c));
 
-	*c = (struct pause_confirmation){ p, TM__CHANGE_PAUSE__INIT };
+	*c = (struct pause_confirmation){ .pending = p, .change = TM__CHANGE_PAUSE__INIT };
 	c->change.confirm = bits;
 	c->change.confirm_share = arena_strdup(ask_arena(p->ask), span_str(share));
 	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
