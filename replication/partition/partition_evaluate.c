@@ -134,6 +134,12 @@ static bool has_receipt(const Tm__Op *op)
 	       (op->what_case == TM__OP__WHAT_APPEND && op->append->receipt != NULL);
 }
 
+static bool may_pause(const Tm__Op *op)
+{
+	return op->what_case == TM__OP__WHAT_CHANGE_ACCOUNT &&
+	       (op->change_account->secure || op->change_account->block_pauses);
+}
+
 static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_job *j)
 {
 	struct evaluation e = {
@@ -157,6 +163,9 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 		.result = &b->ops[b->op_count].result,
 	};
 
+	/* An earlier release would ignore the pause. A full disk must not prevent it, though. */
+	if (may_pause(j->op) && protocol_has(e.protocol, FEATURE_PAUSES))
+		(void)partition_may_store(p, FEATURE_PAUSES);
 	if (j->op->what_case == TM__OP__WHAT_WITHDRAW) {
 		evaluate_withdraw(b, j->op, e.result);
 	} else if ((op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) ||

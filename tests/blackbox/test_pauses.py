@@ -17,6 +17,7 @@ from lib.guard_site import BLOCK, DOMAIN, HAS_SIEVE, Site, User
 from lib.server import Server
 from lib.waiting import let_time_pass, wait_until
 from tidemark.configuration import BEGIN
+from tidemark.machine import data_says
 
 pytestmark = pytest.mark.tidemark_only
 needs_sieve = pytest.mark.skipif(not HAS_SIEVE, reason="the Sieve worker is not built")
@@ -180,7 +181,9 @@ def test_nothing_is_paused_before_finalize_and_old_shares_stay() -> None:
         server.start()
         share("old")
         let_time_pass(2, "the share must become old")
+        assert data_says(server.data, "protocol") != "11"
         assert secured() == (False, ["unknown"])
+        assert data_says(server.data, "protocol") == "11"
         server.kill()
         server.start()
         assert server.admin.checked("GET", "/accounts/joe/review")["shares"][0]["paused_folders"]
