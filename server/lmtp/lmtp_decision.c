@@ -1,5 +1,9 @@
 #include "server/lmtp/lmtp_decision.h"
 
+#include "storage/base/mem.h"
+
+#include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 void lmtp_decision_place(struct buf *out, const Tm__SieveStep *s, const char *own)
@@ -50,4 +54,48 @@ void lmtp_decision_put(struct buf *out, const Tm__SieveAnswer *a, const char *ow
 		buf_puts(out, " by the ");
 		lmtp_decision_place(out, s, own);
 	}
+}
+
+static bool stores_into(const Tm__SieveStep *s, const char *mailbox)
+{
+	assert(mailbox[0] != '\0');
+	return is_store(s) && strcmp(s->target, mailbox) == 0;
+}
+
+bool lmtp_decision_is_global(const Tm__SieveAnswer *a, const char *mailbox)
+{
+	for (size_t i = 0; i < a->n_steps; i++)
+		if (stores_into(a->steps[i], mailbox) && strchr(a->steps[i]->script, '/') != NULL)
+			return true;
+	return false;
+}
+
+void lmtp_decision_withhold(Tm__SieveAnswer *a, size_t store)
+{
+	assert(store < a->n_stores);
+	for (size_t i = 0; i < a->n_steps; i++) {
+		Tm__SieveStep *s = a->steps[i];
+
+		if (!stores_into(s, a->stores[store]->mailbox))
+			continue;
+		free(s->action);
+		s->action = mem_strdup("withhold");
+		free(s->target);
+		s->target = mem_strdup("");
+	}
+	tm__sieve_store__free_unpacked(a->stores[store], NULL);
+	a->n_stores--;
+	for (size_t i = store; i < a->n_stores; i++)
+		a->stores[i] = a->stores[i + 1];
+}
+
+void lmtp_decision_add_keep(Tm__SieveAnswer *a, const char *mailbox)
+{
+	Tm__SieveStore *s = mem_alloc(sizeof(*s));
+
+	tm__sieve_store__init(s);
+	s->mailbox = mem_strdup(mailbox);
+	s->keep = true;
+	a->stores = mem_resize(a->stores, a->n_stores + 1, sizeof(Tm__SieveStore *));
+	a->stores[a->n_stores++] = s;
 }

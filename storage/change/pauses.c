@@ -28,6 +28,23 @@ static bool has_word(struct span text, const char *word)
 	return false;
 }
 
+/* Returns whether a string may name another account's folder, directly or through a variable. A
+ * backslash can precede any character of a string. */
+static bool may_name_other_account(struct span text)
+{
+	static const char *const signs[] = { "Other Users", "Shared/", "Shared.", "${" };
+	GString *plain = g_string_sized_new(text.bytes);
+	bool may = false;
+
+	for (size_t i = 0; i < text.bytes; i++)
+		if (text.at[i] != '\\' && text.at[i] != '\0')
+			g_string_append_c(plain, text.at[i]);
+	for (size_t i = 0; i < G_N_ELEMENTS(signs); i++)
+		may = may || strstr(plain->str, signs[i]) != NULL;
+	(void)g_string_free(plain, TRUE);
+	return may;
+}
+
 /* Errs toward true, so that no trick of the syntax escapes the pause. In a script of several
  * pieces, a command could span two of them. */
 static bool is_sending_script(const char *entry, struct span text)
@@ -35,7 +52,8 @@ static bool is_sending_script(const char *entry, struct span text)
 	return entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, UINT32_MAX) &&
 	       (!entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, 1) ||
 		has_word(text, "redirect") || has_word(text, "notify") ||
-		has_word(text, "vacation"));
+		has_word(text, "vacation") ||
+		(has_word(text, "fileinto") && may_name_other_account(text)));
 }
 
 static bool sets_entry(const Tm__SetMetadata *op, const char *name)

@@ -9,6 +9,8 @@
  *   PA3  Shares follow in an op of their own, which may take many log entries. An intruder's
  *        folders can therefore not delay the new password.
  *   PA4  A paused entry of an ACL has no rights. SetRights replaces it as if it were absent.
+ *   PA5  A script that files into another account sends mail, because that account may be the
+ *        intruder's.
  *
  * Thread: the partition's loop. */
 #ifndef STORAGE_CHANGE_PAUSES_H

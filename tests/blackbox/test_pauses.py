@@ -5,6 +5,7 @@ import json
 import re
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -98,6 +99,37 @@ def test_filing_continues_and_new_settings_are_not_paused(site: Site) -> None:
     user.put("/vacation", {"isEnabled": False})
     assert user.get()["paused"] == [] and recipients(user) == [FAR]
     assert secure(user)["review"]["paused"] == ["forwarding"]
+
+
+@needs_sieve
+@pytest.mark.parametrize("top", ["Other Users", r"Oth\er Users", "${top}"])
+def test_filing_into_another_account_is_paused(site: Site, top: str) -> None:
+    user, spy = site.user(), site.user()
+    spy.share_inbox(user, "li")
+    user.activate('require "variables"; set :upperfirst "top" "other Users"; '
+                  'fileinto "%s/%s/INBOX";' % (top, spy.name))
+    assert secure(user)["review"]["paused"] == ["filters"]
+    assert recipients(user) == [] and (delivered(user), delivered(spy)) == (1, 0)
+    assert "/INBOX: sending by filters is paused" in json.dumps(user.get("/trace"))
+    site.admin.checked("DELETE", user.page + "/pauses/filters")
+    assert recipients(user) == [] and (delivered(user), delivered(spy)) == (1, 1)
+    user.put("/access", {**BLOCK, "pause_forwarding": True})
+    assert recipients(user) == [] and delivered(spy) == 1
+
+
+@needs_sieve
+def test_a_global_archive_continues_and_the_owner_keeps_a_copy(site: Site, tmp_path: Path) -> None:
+    user, archive, script = site.user(), site.user(), tmp_path / "archive.sieve"
+    script.write_text('require ["fileinto", "copy"]; fileinto :copy %s;'
+                      % archive.share_inbox(user, "li"))
+    user.activate('redirect "%s";' % SPY)
+    secure(user)
+    original = Path(site.server.config).read_text()
+    site.reload(original.replace("\nsieve: {", '\nsieve: {before: "%s", ' % script))
+    try:
+        assert recipients(user) == [] and (delivered(user), delivered(archive)) == (1, 1)
+    finally:
+        site.reload(original)
 
 
 @needs_sieve

@@ -129,7 +129,7 @@ const filterRow = (base, filter) => [
 
 const filterPauseRow = base => [
   setting('Sending by filters', null, true),
-  'No filter forwards mail, or sends replies or notifications. Filters still move and delete mail.',
+  'No filter sends mail or moves it to another account. Filters still sort and delete mail.',
   confirmation(
     'sending by filters',
     'All filters can send mail again, so first delete those that you do not recognize.',
