@@ -242,7 +242,8 @@ def test_an_unproven_hosted_sender_never_leaves_unchanged(site):
             ("out@a.example", CEO), (redirect, CEO), (redirect, '"c e o"@bank.example'),
             *(("out@a.example", sender) for sender in (
                 '"c e o"@Bank.example.', "x" * 300 + "@bank.example", "SRS1=x@bank.example",
-                "SRS0=@bank.example", "x@" + SRS, '"a b"@mx.hoster.example'))):
+                "SRS0=@bank.example", "x@" + SRS, '"a b"@mx.hoster.example',
+                '"a b"@MX2.hoster.example.', "x" * 300 + "@_spf.hoster.example"))):
         with site.mta.connect() as c:
             c.ehlo("author-checked.mx.example")
             c.docmd("MAIL FROM:<%s>" % sender)

@@ -7,6 +7,7 @@ import pathlib
 
 from tidemark.configuration import MTA_KEYS
 from tidemark.messages import Trouble
+from tidemark.mta.alignment import organizational_domain, public_suffixes
 from tidemark.mta.postfix import address_of
 from tidemark.mta.settings import Services, Settings
 
@@ -98,14 +99,23 @@ def pipe(*tables: str) -> str:
     return "pipemap:{%s}" % ", ".join(tables)
 
 
-def srs_settings(services: Services) -> str:
+def own_names(settings: Settings) -> str:
+    """Returns a pattern for the hoster's names, such as those of the other nodes' MTAs. Their SPF
+    records list this MTA too."""
+    suffixes = public_suffixes()
+    names = settings.mta_host(), settings.values["sending.spf-name"]
+    domains = {organizational_domain(name.lower().rstrip("."), suffixes) for name in names if name}
+    return "|".join(["$myhostname", *(d.replace(".", r"\.") for d in sorted(domains))])
+
+
+def srs_settings(settings: Settings, services: Services) -> str:
     """postsrsd returns some addresses unchanged, so a result counts only if it can be reversed."""
     reverse = PLAIN % ("SRS[01]", 520), REVERSE
     return SRS % {"marked": MARKED, "forward": pipe(PLAIN % ("", 254), FORWARD, REVERSE, FORWARD),
                   "reverse": pipe(*reverse), "rewritten": pipe(*reverse, FORWARD),
                   "hosted": pipe("socketmap:%s:hosted" % address_of(services.lookup),
                                  "static:" + UNPROVEN),
-                  "own": "regexp:{{/@$myhostname$$/ %s}}" % UNPROVEN}
+                  "own": "regexp:{{/[@.](%s)$$/ %s}}" % (own_names(settings), UNPROVEN)}
 
 
 def sni_settings(settings: Settings) -> str:

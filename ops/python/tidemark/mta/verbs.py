@@ -21,7 +21,7 @@ def print_postfix(given: Given) -> None:
         say("warning: without --rspamd, SRS also rewrites the senders of JMAP users")
     sys.stdout.write(postfix.main_cf(settings, services) +
                      (stack.MILTER if given.rspamd else "") +
-                     (stack.srs_settings(services) if given.srs else "") +
+                     (stack.srs_settings(settings, services) if given.srs else "") +
                      (stack.sni_settings(settings) if given.sni else ""))
 
 
