@@ -214,6 +214,11 @@ static bool is_served(const struct resolver *r)
 	return r->domain != NULL || r->hop.domain[0] == '\0' || is_listed(r);
 }
 
+static bool is_domain_suspended(const struct resolver *r)
+{
+	return r->domain != NULL && r->domain->suspension != TM__SUSPENSION__NOT_SUSPENDED;
+}
+
 static struct name_query row_query(const struct resolver *r, const char *name)
 {
 	return (struct name_query){ .name = name,
@@ -360,8 +365,7 @@ static void take_outside(struct resolver *r)
 static struct hop *enqueue(struct resolver *r, const char *address, const char *detail)
 {
 	struct resolver_query parts = resolver_query_of(r->query.purpose, address);
-	bool is_suspended =
-		r->domain != NULL && r->domain->suspension != TM__SUSPENSION__NOT_SUSPENDED;
+	bool is_suspended = is_domain_suspended(r);
 
 	r->result.is_alias = true;
 	r->queue = arena_more(&r->arena, r->queue, r->queued, sizeof(*r->queue));
@@ -716,6 +720,19 @@ static void next_hop(struct resolver *r)
 	read_name(r);
 }
 
+static void answer_forwarder(struct resolver *r)
+{
+	if (is_domain_suspended(r)) {
+		finish(r, &deferred);
+	} else if (r->domain == NULL || r->domain->alias_of[0] == '\0' || r->hop.depth > 0) {
+		finish(r, NULL);
+	} else {
+		r->hop = (struct hop){ .domain = r->domain->alias_of, .depth = 1 };
+		r->has_domain = false;
+		with_domain(r, answer_forwarder);
+	}
+}
+
 static void answer_domain(struct resolver *r)
 {
 	finish(r, r->domain != NULL ? NULL : &unknown_domain);
@@ -747,6 +764,8 @@ static void begin(struct resolver *r)
 	r->hop = r->queue[0];
 	if (bound_address_has_domain(span_str(r->hop.domain)))
 		begin_bound(r);
+	else if (r->query.purpose == RESOLVE_FORWARDER)
+		with_domain(r, answer_forwarder);
 	else if (r->query.purpose != RESOLVE_DOMAIN)
 		next_hop(r);
 	else if (is_listed(r))

@@ -42,6 +42,9 @@ enum resolver_purpose {
 	/* Is the domain listed in lmtp.domains, added, or that of a bound address? `local` is
 	 * ignored. */
 	RESOLVE_DOMAIN,
+	/* May a copy that an alias of the domain has queued leave now? It is deferred while the
+	 * domain, or the one that it is an alias of, is suspended. `local` is ignored. */
+	RESOLVE_FORWARDER,
 };
 
 struct resolver_query {

@@ -111,14 +111,14 @@ void mta_forwards_add(struct mta_forwards *f, const char *address, const struct 
 		add_new_targets(f, alias, r->outside, r->outside_count);
 }
 
-bool mta_forwards_add_leaving(struct mta_forwards *f, const char *address, struct arena *scratch)
+const char *mta_forwards_add_leaving(struct mta_forwards *f, const char *address, struct arena *a)
 {
 	struct forward_address forward;
 
-	if (!forward_address_parse(span_str(address), scratch, &forward))
-		return false;
+	if (!forward_address_parse(span_str(address), a, &forward))
+		return NULL;
 	add_new_targets(f, forward.alias, &forward.target, 1);
-	return true;
+	return forward.alias;
 }
 
 static struct send_request request_for_forward(const struct mta_forward *forward)

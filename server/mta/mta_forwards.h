@@ -4,8 +4,8 @@
  *   destinations  Postfix has queued each outside copy under a forward address (forward_address.h).
  *                 Nothing is counted yet, so mail that a filter rejects costs nothing. RCPT defers
  *                 an alias beyond its limit only if it has no local target.
- *   forward       Postfix passes such copies to itself, on their way out. Each RCPT counts one, or
- *                 defers it, so that it stays in the queue.
+ *   forward       Postfix passes such copies to itself, on their way out. Each RCPT counts one. At
+ *                 a limit or during a suspension, it defers the copy, which stays in the queue.
  *   none          Exim and earlier configurations. RCPT checks the limits, and the end of the
  *                 message counts.
  *
@@ -54,8 +54,9 @@ void mta_forwards_prepare(struct mta_forwards *f, struct front *front,
 /* Adds the request's recipient, if it has outside targets. */
 void mta_forwards_add(struct mta_forwards *f, const char *address, const struct resolution *r,
 		      struct arena *scratch);
-/* Adds the request's recipient. Returns false if that is not a forward address. */
-bool mta_forwards_add_leaving(struct mta_forwards *f, const char *address, struct arena *scratch);
+/* Adds the request's recipient, and returns its alias in the arena. Returns NULL if the recipient
+ * is not a forward address. */
+const char *mta_forwards_add_leaving(struct mta_forwards *f, const char *address, struct arena *a);
 /* Calls `then` once, possibly from within this call. */
 void mta_forwards_check(struct mta_forwards *f, mta_forwards_then *then, void *data);
 /* Forgets the message, and cancels the callback if one is due. */

@@ -29,6 +29,7 @@ struct policy_session {
 	struct mta_recipient recipient;
 	struct mta_submission submission;
 	struct mta_forwards forwards;
+	struct resolver *forwarder;   /* checks the domain of a leaving copy; or NULL */
 	const char *sender, *address; /* of the request, in the dialog's arena */
 	uint64_t size;
 	bool is_queued;
@@ -187,13 +188,33 @@ static void check_recipient(struct policy_session *s)
 				    on_recipient_resolved, s);
 }
 
+static void on_forwarder_resolved(void *data, const struct resolution *r)
+{
+	struct policy_session *s = policy_session_of(data);
+
+	s->forwarder = NULL;
+	if (r->status == RESOLVED)
+		mta_forwards_check(&s->forwards, on_forwards_checked, s);
+	else if (r->status == RESOLVER_UNAVAILABLE)
+		answer_action(&s->dialog, MTA_UNAVAILABLE, MTA_TRY_LATER);
+	else
+		refuse_recipient(s, r->code, r->text, r->why);
+}
+
 static void check_leaving_copy(struct policy_session *s)
 {
-	if (mta_forwards_add_leaving(&s->forwards, s->address, dialog_arena(&s->dialog)))
-		mta_forwards_check(&s->forwards, on_forwards_checked, s);
-	else
+	const char *alias =
+		mta_forwards_add_leaving(&s->forwards, s->address, dialog_arena(&s->dialog));
+
+	if (alias == NULL) {
 		refuse_recipient(s, "550 5.7.1", "This port is only for forwards by aliases",
 				 "the recipient is not a forward address");
+		return;
+	}
+	const struct resolver_query query = resolver_query_of(RESOLVE_FORWARDER, alias);
+
+	s->address = alias;
+	s->forwarder = resolver_start(s->dialog.client.front, &query, on_forwarder_resolved, s);
 }
 
 /* ---- the dialog ---- */
@@ -236,6 +257,7 @@ static void on_policy_closed(struct dialog *d, enum conn_end why)
 
 	(void)why;
 	mta_recipient_drop(&s->recipient);
+	resolver_drop(&s->forwarder);
 	mta_forwards_drop(&s->forwards);
 	mta_submission_drop(&s->submission);
 	dialog_go_on(d);

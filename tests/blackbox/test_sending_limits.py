@@ -329,6 +329,27 @@ def test_a_forward_address_is_valid_only_on_the_way_out(server):
     assert forwarded(server.admin, domain) == 1
 
 
+def test_a_waiting_copy_stays_while_its_domain_is_suspended(server):
+    domain, _, _ = new_domain(server)
+    add_domain(server.admin, "mirror-" + domain, alias_of=domain)
+    add_alias(server.admin, "out@" + domain, FAR)
+    with Lookup(server.ports["lookup"]) as maps, Policy(server.ports["policy"]) as c:
+        copies = [maps.get("destinations", name + domain).removeprefix("OK ")
+                  for name in ("out@", "out@mirror-")]
+
+        def answers() -> set[str]:
+            return {c.check(protocol_state="RCPT", policy_context="forward", recipient=to)[:9]
+                    for to in copies}
+        for mail in "accept", "reject":
+            server.admin.checked("POST", "/domains/%s/suspend" % domain, {"mail": mail})
+            wait_until(lambda: answers() == {"450 4.2.1"})
+            for name in domain, "mirror-" + domain:
+                server.admin.checked("DELETE", "/domains/%s/sending" % name)
+            assert answers() == {"450 4.2.1"} and forwarded(server.admin, domain) == 0
+            server.admin.checked("POST", "/domains/%s/resume" % domain)
+            wait_until(lambda: answers() == {"DUNNO"})
+
+
 def test_a_restart_neither_ends_nor_revives_a_connection(server, mta):
     _, joe, ann = new_domain(server)
     with logged_in(mta, joe) as intruder, logged_in(mta, ann) as innocent:
