@@ -82,7 +82,8 @@ def settle(nodes: Sequence[Node], quiet_seconds: float = QUIET_SECONDS,
         if any(is_busy(now.since(then)) for now, then in zip(readings, before)):
             busy = time.monotonic()
         end = max(changed + max(quiet_seconds, *delays), busy + QUIET_SECONDS)
-        return backlogs if any(backlogs) else max(end - time.monotonic(), 0)
+        remaining: float = max(end - time.monotonic(), 0)
+        return backlogs if any(backlogs) else remaining
     wait_while(pending, "the background work")
 
 
