@@ -17,14 +17,20 @@ def thunderbird(server, account, tmp_path):
     t.stop()
 
 
-def test_a_shared_folder_and_the_quota(new_account, connect, account, c, fill, admin, thunderbird):
+@pytest.fixture
+def full_account(account, c, fill, admin):
+    """Must precede Thunderbird, which reads the quota when the message arrives, and not again."""
+    fill(c, "INBOX", 1)
+    admin.checked("PUT", "/accounts/%s/quota" % account.name, {"storage": 1024})
+
+
+def test_a_shared_folder_and_the_quota(new_account, connect, account, c, fill, full_account,
+                                       thunderbird):
     owner = new_account()
     ann = connect(owner)
     ann.okay("CREATE Plans")
     fill(ann, "Plans", 2)
     ann.okay("SETACL Plans %s lrsw" % account.name)
-    fill(c, "INBOX", 1)
-    admin.checked("PUT", "/accounts/%s/quota" % account.name, {"storage": 1024})
     box = "Other Users/%s/Plans" % owner.name
 
     until(lambda: box in thunderbird.folders(), LIMIT, box)
