@@ -146,7 +146,7 @@ def limit_logins(shop):
     shop.ask("PUT", "/accounts/%s/access" % BOB, {"scope": "no-send"})
 
 
-def furnish_domain(shop):
+def furnish_domain(shop, *other_hosts):
     limit_logins(shop)
     shop.ask("POST", "/domains", {"name": "mirror.example", "alias_of": SHOP})
     shop.ask("PUT", DOMAIN, {"max_accounts": 2, "max_aliases": 2, "max_storage": 1 << 30,
@@ -156,7 +156,7 @@ def furnish_domain(shop):
     shop.ask("POST", "/tokens", {"name": "panel", "rights": "domain:" + SHOP})
     for step in "rotate", "rotate", "activate", "rotate":
         domain_keys.selectors(shop.server.admin, SHOP, step)
-    domain_keys.upload(shop.server.admin, SHOP, "mail." + SHOP, "mail.mirror.example")
+    domain_keys.upload(shop.server.admin, SHOP, "mail." + SHOP, *other_hosts)
     shop.ask("POST", DOMAIN + "/suspend", {"mail": "defer"})
     wait_until(lambda: not shop.ask("GET", DOMAIN)["busy"])
 
@@ -284,7 +284,8 @@ def check_mail(shop):
 @pytest.mark.parametrize("is_interrupted", [False, *slow(True)])
 def test_a_domain_comes_back_with_every_setting(shop, is_interrupted):
     furnish(shop)
-    furnish_domain(shop)
+    # A certificate cannot return while one of its names is in a deleted domain.
+    furnish_domain(shop, *([] if is_interrupted else ["mail.mirror.example"]))
     before = stored(shop)
     check_every_setting_has_a_rule(before)
     shop.ops("backup")
