@@ -21,7 +21,7 @@ struct sender_check *sender_check_start(struct front *f, const char *name, const
  * nor Sieve scripts. */
 struct sender_check *sender_check_start_key(struct front *f, const char *key, const char *address,
 					    sender_check_then *then, void *data);
-/* Like sender_check_start_key(), but for a DKIM signature, which a blocked account does not get. */
+/* Works like sender_check_start_key() for a DKIM signature, which no blocked account gets. */
 struct sender_check *sender_check_start_signed(struct front *f, const char *key,
 					       const char *address, sender_check_then *then,
 					       void *data);

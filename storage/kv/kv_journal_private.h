@@ -14,7 +14,7 @@ struct segment {
 	uint64_t bytes; /* of the rows of the index */
 };
 
-/* Somebody who reads without the lock, and the oldest segment that he may need. */
+/* A reader that does not hold the lock, and the oldest segment that it may need. */
 struct reading {
 	uint32_t oldest;
 	struct reading *next;
@@ -28,7 +28,7 @@ struct kv_journal {
 	uint32_t segment_bytes;
 	bool read_only;
 
-	/* Under `lock`; only the writer changes them, but for `readings`. */
+	/* Under `lock`; only the writer changes them, except `readings`. */
 	pthread_mutex_t lock;
 	struct journal_index index;
 	struct segment *segments; /* oldest first; the last is the one that is written */
@@ -37,13 +37,13 @@ struct kv_journal {
 	struct reading *readings;
 
 	/* The writer's. */
-	struct journal_file *spare; /* needed by nobody */
+	struct journal_file *spare; /* no longer needed */
 	size_t spare_count;
 	struct journal_page page;
-	bool begun;   /* the last segment is of this run */
-	bool frugal;  /* room is wanted */
-	bool erasing; /* no file is reused or kept for reuse */
-	int failed;   /* what the disk said when nobody was there to be told: the next write is */
+	bool begun;      /* the last segment is of this run */
+	bool frugal;     /* room is wanted */
+	bool erasing;    /* no file is reused or kept for reuse */
+	int failed;      /* a disk error that had no caller; the next write returns it */
 	uint32_t unsure; /* at open: no later write says that what stands from here on was synced */
 	uint32_t newest; /* the highest number that was given */
 	uint32_t stamp;
@@ -59,7 +59,7 @@ struct journal_batch {
 
 struct window {
 	struct reading reading;
-	size_t ahead; /* how much is read at once */
+	size_t ahead; /* the size of one read */
 	struct buf buf;
 	uint32_t segment, at; /* what is in it; segment 0: nothing */
 };

@@ -50,7 +50,7 @@ static bool window_has(const struct window *w, const struct journal_place *p)
 	       (uint64_t)p->at + p->bytes <= w->at + w->buf.bytes;
 }
 
-/* The row stands in the window until the next is read. */
+/* The row stays in the window until the next one is read. */
 int journal_window_read(struct kv_journal *k, struct window *w, const struct journal_place *p,
 			struct journal_row *ret)
 {
