@@ -45,8 +45,9 @@ static int resolve(struct cut *c, const struct touched *t)
 {
 	uint8_t bytes[CANDIDATE_ROW_MAX_BYTES];
 	struct candidate_row row = { 0 };
-	bool used;
-	int rc = cut_body_is_used(c, t->guid, &used);
+	bool used = t->is_referenced;
+	/* No Bloom filter shortens a search for references, so it reads from every level. */
+	int rc = used ? OK : cut_body_is_used(c, t->guid, &used);
 
 	if (rc == OK)
 		rc = candidate_get(c, t->guid, &row);
@@ -157,6 +158,7 @@ void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct m
 		gone_rows_put(c->gone, c->p.partition, m, uid, info);
 	overlay_delete(c->rows, TABLE_BODYREF, key_bodyref(&c->key, c->p, info->guid, m, uid));
 	struct touched *t = cut_touch_body(c, info->guid, c->when);
+	t->is_referenced = false;
 	t->chunks = info->chunks > 0 ? info->chunks : 1;
 	t->shape_chunks = info->shape_chunks > 0 ? info->shape_chunks : 1;
 }

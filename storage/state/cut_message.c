@@ -115,8 +115,8 @@ static int add_message(struct cut *c, const Tm__MessagesAdded *r, size_t i)
 	put_whole(c, info.guid, false, data_span(m->body));
 	put_whole(c, info.guid, true, data_span(m->shape));
 	put_threads(c, r->account, m);
-	if (info.chunks > 0 || info.shape_chunks > 0)
-		cut_touch_body(c, info.guid, 0); /* its chunks made it a candidate */
+	if (info.chunks > 0 || info.shape_chunks > 0) /* its chunks made it a candidate */
+		cut_touch_body(c, info.guid, 0)->is_referenced = true;
 	return OK;
 }
 

@@ -31,6 +31,7 @@ struct touched {
 	int64_t when;
 	uint32_t chunks, shape_chunks; /* at least as many rows */
 	uint64_t uploader;             /* as in struct candidate_row */
+	bool is_referenced;            /* by a message that this cut has added, and not removed */
 };
 
 struct remembered;

@@ -308,6 +308,24 @@ START_TEST(chunks_become_a_message_or_are_collected)
 }
 END_TEST
 
+START_TEST(chunks_of_a_message_that_is_expunged_in_the_same_cut_become_a_candidate)
+{
+	struct node n;
+
+	two_mailboxes(&n);
+	maker_begin(&n.maker, 500);
+	put_chunk(&n.maker, make_guid(1), 0, 10, 500);
+	node_apply(&n);
+	maker_begin(&n.maker, 600);
+	put_message(&n.maker, INBOX, 1, 2, make_guid(1), NULL, 1);
+	put_expunge(&n.maker, INBOX, 1, 1, 3);
+	node_apply(&n);
+	node_flush(&n);
+	ck_assert_uint_eq(candidates(&n), 1);
+	node_free(&n);
+}
+END_TEST
+
 static int count_vanished(void *data, modseq q, struct span uids)
 {
 	(void)q;
@@ -604,6 +622,7 @@ int main(void)
 	tcase_add_test(t, copy_and_expunge_in_one_cut);
 	tcase_add_test(t, copy_and_expunge_in_three_cuts);
 	tcase_add_test(t, chunks_become_a_message_or_are_collected);
+	tcase_add_test(t, chunks_of_a_message_that_is_expunged_in_the_same_cut_become_a_candidate);
 	tcase_add_test(t, vanished_rows_are_pruned);
 	tcase_add_test(t, deleted_account_is_purged);
 	tcase_add_test(t, newest_dedup_of_a_client);
