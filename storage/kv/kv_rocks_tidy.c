@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/kv/kv_rocks_private.h"
+#include "storage/kv/rocks_private.h"
 
 #include <stdio.h>
 #include <sys/statvfs.h>
@@ -67,13 +68,15 @@ static void set_collecting(struct kv_rocksdb *k, struct rocks *r, double share)
 	k->collects = share;
 }
 
-/* With the first table, not the fourth: a blob file goes when a compaction has met the last
+/* With the first table of level 0: a blob file goes when a compaction has met the last
  * deletion of what is in it. */
 static void set_hurry(struct kv_rocksdb *k, struct rocks *r, bool hurry)
 {
 	static const char *const name = "level0_file_num_compaction_trigger";
-	const char *value = hurry ? "1" : "4";
+	char count[16];
+	const char *value = count;
 
+	(void)snprintf(count, sizeof(count), "%d", hurry ? 1 : BODY_LEVEL0_TRIGGER);
 	if (hurry != k->hurries)
 		set_options(r, KV_BODY, 1, &name, &value);
 	k->hurries = hurry;

@@ -20,6 +20,7 @@ enum { BODY_BUFFER_BYTES = 16 << 20 };
 enum { WRITE_BEHIND_BYTES = 256 << 10 };
 enum { WRITE_GROUP_BYTES = 16 << 20 };
 enum { METADATA_PARTITION_BYTES = 4 << 10 };
+enum { TABLE_SHARD_FILES_MIN = 64, TABLE_SHARD_BITS_MAX = 6 };
 /* RocksDB uses one in so many background jobs for flushes, and the rest for compactions. */
 enum { JOBS_PER_FLUSH = 4 };
 
@@ -107,6 +108,7 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 	rocksdb_options_set_bytes_per_sync(o, WRITE_BEHIND_BYTES);
 	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
 	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
+	rocksdb_options_set_max_bytes_for_level_base(o, BASE_LEVEL_BYTES);
 	return o;
 }
 
@@ -116,6 +118,7 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 static void body_options(rocksdb_cache_t *cache, rocksdb_options_t *o)
 {
 	rocksdb_options_set_write_buffer_size(o, BODY_BUFFER_BYTES);
+	rocksdb_options_set_level0_file_num_compaction_trigger(o, BODY_LEVEL0_TRIGGER);
 	rocksdb_options_set_enable_blob_files(o, 1);
 	rocksdb_options_set_min_blob_size(o, 2048);
 	rocksdb_options_set_blob_file_size(o, 64 << 20);
@@ -124,6 +127,18 @@ static void body_options(rocksdb_cache_t *cache, rocksdb_options_t *o)
 	rocksdb_options_set_blob_gc_age_cutoff(o, 0.5);
 	rocksdb_options_set_blob_gc_force_threshold(o, 0.25);
 	rocksdb_options_set_blob_cache(o, cache);
+}
+
+/* RocksDB divides the limit among shards. In a small shard, busy tables evict each other, and each
+ * reopening reads a table's whole index and filter. */
+static void limit_open_files(rocksdb_options_t *o, unsigned files)
+{
+	int bits = 0;
+
+	while (bits < TABLE_SHARD_BITS_MAX && files >> (bits + 1) >= TABLE_SHARD_FILES_MIN)
+		bits++;
+	rocksdb_options_set_max_open_files(o, (int)files);
+	rocksdb_options_set_table_cache_numshardbits(o, bits);
 }
 
 static rocksdb_options_t *family_options(const struct rocks_options *from, int family)
@@ -140,8 +155,7 @@ static rocksdb_options_t *family_options(const struct rocks_options *from, int f
 		rocksdb_options_set_target_file_size_base(o, 2 * from->buffer_bytes);
 	if (from->buffer_bytes != 0 || family == KV_BODY) /* these start with small tables */
 		rocksdb_options_set_target_file_size_multiplier(o, TABLE_GROWTH);
-	rocksdb_options_set_max_open_files(o, from->open_files == 0 ? ROCKS_OPEN_FILES
-								    : (int)from->open_files);
+	limit_open_files(o, from->open_files == 0 ? ROCKS_OPEN_FILES : from->open_files);
 	rocksdb_options_set_max_write_buffer_number(o, 4);
 	rocksdb_options_set_disable_auto_compactions(o, from->still);
 	rocksdb_options_set_paranoid_checks(o, !from->lenient);

@@ -1,4 +1,4 @@
-/* rocks_private.h: what rocks.c, rocks_open.c, rocks_close.c and rocks_sizes.c share. */
+/* rocks_private.h: what the files that wrap RocksDB share. */
 #ifndef STORAGE_KV_ROCKS_PRIVATE_H
 #define STORAGE_KV_ROCKS_PRIVATE_H
 
@@ -9,6 +9,10 @@
 /* Tables are small, so that a nearly full disk has space to rewrite one. From the third level
  * on, each level's are larger by TABLE_GROWTH, so that a large store has fewer files. */
 enum { BODY_TABLE_BYTES = 8 << 20, TABLE_GROWTH = 2 };
+/* The keys of each flush span all partitions, so a compaction of level 0 rewrites the whole next
+ * level. That level must be small. Under sustained load, RocksDB lets it grow by the ratio of level
+ * 0's tables to their trigger, and writes wait while it is rewritten. */
+enum { BASE_LEVEL_BYTES = 64 << 20, BODY_LEVEL0_TRIGGER = 10 };
 
 /* Frees an instance whose database is closed, or was never opened. */
 void rocks_free(struct rocks *r);

@@ -47,3 +47,8 @@ def test_the_store_gets_the_files_that_clients_leave(connections: int, more_file
 def test_an_existing_configuration_keeps_its_sizes() -> None:
     sizes, options = chosen_sizes("", 4096)
     assert not sizes and " max_open_files=%d\n" % DEFAULT_FILES in options
+
+
+def test_a_low_limit_on_open_files_is_not_divided_among_shards() -> None:
+    """With one table in each shard, a delivery to a large node reads twenty times as much."""
+    assert " table_cache_numshardbits=0\n" in chosen_sizes("memory: {open-files: 64}\n", 4096)[1]
