@@ -25,7 +25,7 @@ NEED_SCRATCH = {"backup", "rebuild", "snapshot"}
 MAILBOXES_MIN = 2
 CACHES_MIB = {"memory.block-cache": 256, "memory.pages": 512}  # the defaults
 SCALE = 20
-OPEN_FILES = 64  # the minimum; a twentieth of the default would be 51
+OPEN_FILES = 32 * 4096  # of a new configuration, with the 32 GiB of `bench hoster`
 # The fill has the default caches, and one loop makes the largest batches.
 FILL_OPTIONS = {"loops": 1, "log.level": "warn"}
 
@@ -59,7 +59,7 @@ def parse_options(texts: list[str], program: str) -> Json:
     """Returns the options of the measured nodes."""
     options: Json = {name: "%dK" % (mib * 1024 // SCALE) for name, mib in CACHES_MIB.items()}
     if b" open-files:" in subprocess.run([program, "--print-config"], capture_output=True).stdout:
-        options["memory.open-files"] = OPEN_FILES
+        options["memory.open-files"] = OPEN_FILES // SCALE
     for text in texts:
         name, _, value = text.partition("=")
         if not value or name.partition(".")[0] in ("data", "cluster", "cold", "standby"):

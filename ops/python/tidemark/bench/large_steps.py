@@ -44,8 +44,9 @@ def medians(runs: list[Json]) -> Json:
 
 class Steps:
     def __init__(self, node: LargeNode, fill: Fill, smallest: Fill, scratch: str) -> None:
-        """All sizes get as many sessions and operations as the smallest allows."""
+        """All sizes get as many accounts, sessions and operations as the smallest allows."""
         self.node, self.fill, self.scratch = node, fill, scratch
+        self.accounts = smallest.mailboxes
         self.sessions = min(SESSIONS_MAX, smallest.mailboxes // 2)
         self.operations = min(fill.kind.operations, smallest.messages // 10)
         self.rng = random.Random()
@@ -80,8 +81,11 @@ class Steps:
             self.select(imap)
             self.fill.compare(imap, account, self.any_uid())
 
-    def deliver(self, count: int) -> Mail:
-        mail = [(self.any_account(), self.fill.kind.generate(self.fill.messages + i))
+    def some_accounts(self) -> list[int]:
+        return self.rng.sample(range(1, self.fill.mailboxes + 1), self.accounts)
+
+    def deliver(self, count: int, accounts: list[int]) -> Mail:
+        mail = [(self.rng.choice(accounts), self.fill.kind.generate(self.fill.messages + i))
                 for i in range(count)]
         for_all(lambda i: client.deliver(self.node.nodes[0], mail[i::SENDERS]),
                 list(range(SENDERS)))
@@ -113,7 +117,7 @@ class Steps:
         answers = []
         for _ in range(STARTS):
             with self.settled():
-                mail = self.deliver(self.operations // FEW_PART)
+                mail = self.deliver(self.operations // FEW_PART, self.some_accounts())
                 self.node.kill()
             with self.node.running():
                 self.read_any(self.node)
@@ -134,22 +138,22 @@ class Steps:
             fetches = self.node.work_since(before, self.operations)
         return {"select": selects, "fetch": fetches}
 
-    def measure_deliveries(self) -> Json:
+    def measure_deliveries(self, accounts: list[int]) -> Json:
         """Includes their rows and words, and subtracts what the idle node consumes."""
         idle = measure_idle(self.node, BASELINE_SECONDS)
         before, = self.node.read()
-        mail = self.deliver(self.operations)
+        mail = self.deliver(self.operations, accounts)
         after, = wait_for_rows(self.node)
         used = after.since(before).without(idle)
         self.find_delivered(mail)
         return {key: max(used[key], 0) / self.operations for key in ("rchar", "cpu_us")}
 
     def clients(self) -> Rows:
-        accounts = self.rng.sample(range(1, self.fill.mailboxes + 1), 2 * self.sessions)
+        accounts = self.some_accounts()
         with self.settled():
             self.measure_reads(accounts[:self.sessions])  # warms the caches up
-            rows = self.measure_reads(accounts[self.sessions:])
-            rows["delivery"] = self.measure_deliveries()
+            rows = self.measure_reads(accounts[self.sessions:2 * self.sessions])
+            rows["delivery"] = self.measure_deliveries(accounts)
             return rows | {"node": {"peak_bytes": self.node.peak_bytes()}}
 
     # ---- maintenance ----
@@ -179,7 +183,7 @@ class Steps:
     def backup(self) -> Rows:
         with self.scratch_folder() as vault, self.settled():
             full = self.back_up(vault)
-            self.deliver(self.operations // FEW_PART)
+            self.deliver(self.operations // FEW_PART, self.some_accounts())
             wait_for_rows(self.node)
             return {"backup": full, "incremental": self.back_up(vault)}
 

@@ -228,8 +228,9 @@ COMMAND = Command(
            OUT)),
      Verb("large", "show which costs grow with the size of a node", "bench.large:main",
           """Fills one node for each size, with mailboxes of 1,000 messages of 500 bytes. The
-          nodes then run with a twentieth of the default caches, like a node of twenty times
-          their size. TIDEMARKD selects another build.
+          nodes then run like a node of twenty times their size: with a twentieth of the default
+          caches, and of the open files of a new configuration with 32 GiB. Each size serves the
+          same number of accounts. TIDEMARKD selects another build.
 
           The table compares the largest size with the smallest. Bytes read (rchar) and CPU time
           may at most double for a delivery, a FETCH, a first SELECT, an incremental backup and
