@@ -179,6 +179,39 @@ def test_a_switch_there_and_back_keeps_all_mail_and_its_uids(main, standby):
     store(main, "ann", SMALL)
 
 
+def cached_state(site):
+    """Returns what a client of ann's INBOX keeps between its sessions."""
+    with site.connect("ann") as c:
+        codes = c.okay("EXAMINE INBOX (CONDSTORE)").codes()
+        return ({name: codes[name][0] for name in ("UIDVALIDITY", "UIDNEXT", "HIGHESTMODSEQ")},
+                c.okay("UID FETCH 1:* (FLAGS MODSEQ EMAILID BODY.PEEK[])").by_uid())
+
+
+def test_a_client_keeps_its_cache_when_the_server_moves_to_new_hardware(main, make_site):
+    """The first changes precede the standby, and the last ones reach it only in the switch."""
+    store(main, "ann", *[SMALL] * 5)
+    with main.connect("ann") as c:
+        c.select()
+        c.okay("UID STORE 1 +FLAGS (\\Seen work)")
+        new = make_site().join(main.admin, [main.link]).start()
+        new.wait_synced()
+        assert new.stop() == 0
+        earlier, _ = cached_state(main)
+        c.okay("UID STORE 2 +FLAGS (\\Flagged)")
+        c.okay("UID STORE 3,5 +FLAGS (\\Deleted)")
+        c.okay("EXPUNGE")
+    counters, cached = cached_state(main)
+    assert new.succeed("switch")["lossless"]
+    assert cached_state(new.start()) == (counters, cached) and list(cached) == [1, 2, 4]
+
+    with new.connect("ann") as c:
+        c.okay("ENABLE QRESYNC")
+        changes = c.okay("SELECT INBOX (QRESYNC (%(UIDVALIDITY)d %(HIGHESTMODSEQ)d))" % earlier)
+        assert list(changes.by_uid()) == [2] and changes.vanished(earlier=True) == [3, 5]
+    store(new, "ann", SMALL)
+    assert cached_state(new)[1][6]["MODSEQ"][0] > counters["HIGHESTMODSEQ"]
+
+
 def test_an_interrupted_switch_stays_stopped_until_it_is_canceled(main, standby):
     if not with_hooks():
         pytest.skip("the binary has no crash points")
