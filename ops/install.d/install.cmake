@@ -22,12 +22,13 @@ install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 	REGEX "/ops/(test|package|coverage.py|results.py)$" EXCLUDE)
 install(FILES server/console/pages/plots.js server/console/pages/plots.css
 	DESTINATION ${SHARED}/server/console/pages)
-# The pages of ops/ only forward the links of earlier releases to docs/.
+# The pages of ops/ forward the links of earlier releases to docs/.
 foreach(page ops replication storage tests tests/mail)
 	file(GLOB pages CONFIGURE_DEPENDS ${page}/*.md)
 	install(FILES ${pages} DESTINATION share/doc/tidemark/${page})
 endforeach()
-install(FILES README.md ARCHITECTURE.md CHANGELOG.md DESTINATION share/doc/tidemark)
+install(FILES README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
+	DESTINATION share/doc/tidemark)
 install(DIRECTORY docs DESTINATION share/doc/tidemark)
 install(FILES ops/install.d/sysusers.conf DESTINATION lib/sysusers.d RENAME tidemark.conf)
 install(FILES ops/install.d/complete.bash DESTINATION share/bash-completion/completions
