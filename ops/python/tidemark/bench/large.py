@@ -115,7 +115,8 @@ def main(o: argparse.Namespace) -> int:
         lines = [machine(folder), {"run": "assumed", "program": program, "options": options}]
         try:
             measure([Steps(LargeNode(program, os.path.join(folder, fill.name), options), fill,
-                           fills[0], scratch) for fill in fills], names, o.idle, lines, path)
+                           fills[0], scratch, o.idle) for fill in fills],
+                    names, o.idle, lines, path)
         except Wrong as e:
             say("wrong result: %s" % e)
             return 1

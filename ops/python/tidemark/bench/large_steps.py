@@ -31,6 +31,8 @@ STARTS = 3
 SESSIONS_MAX, SENDERS = 200, 8
 FEW_PART = 4  # of the operations are delivered before a kill, and between two backups
 BASELINE_SECONDS = 5
+# The hourly scan of all accounts first runs within this time. Its cost belongs to the idle period.
+FIRST_SCAN_SECONDS = 70
 # A copy has no search index, and a rebuild would be followed by an erasure.
 COPY_OPTIONS = {"search.index": False, "erasure.deadline": "0"}
 
@@ -43,9 +45,11 @@ def medians(runs: list[Json]) -> Json:
 
 
 class Steps:
-    def __init__(self, node: LargeNode, fill: Fill, smallest: Fill, scratch: str) -> None:
+    def __init__(self, node: LargeNode, fill: Fill, smallest: Fill, scratch: str,
+                 idle_seconds: float) -> None:
         """All sizes get as many accounts, sessions and operations as the smallest allows."""
         self.node, self.fill, self.scratch = node, fill, scratch
+        self.warm_up_seconds = min(idle_seconds, FIRST_SCAN_SECONDS)
         self.accounts = smallest.mailboxes
         self.sessions = min(SESSIONS_MAX, smallest.mailboxes // 2)
         self.operations = min(fill.kind.operations, smallest.messages // 10)
@@ -151,6 +155,7 @@ class Steps:
     def clients(self) -> Rows:
         accounts = self.some_accounts()
         with self.settled():
+            time.sleep(self.warm_up_seconds)
             self.measure_reads(accounts[:self.sessions])  # warms the caches up
             rows = self.measure_reads(accounts[self.sessions:2 * self.sessions])
             rows["delivery"] = self.measure_deliveries(accounts)
