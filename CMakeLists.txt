@@ -253,10 +253,11 @@ room(server/front USES replication/router)
 room(server/directory USES server/front storage/change replication/router)
 room(server/auth USES server/directory server/front server/net server/config server/users storage/change
 	storage/mail)
+room(server/addresses USES server/auth server/directory server/front server/config storage/mail)
 room(server/dialog USES server/directory server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
 room(server/jobs USES server/directory server/front server/config storage/query storage/erase
-	storage/change server/auth storage/mail replication/router)
+	storage/change server/auth storage/mail replication/router server/addresses)
 room(server/spam USES server/front server/config server/dialog storage/query)
 room(server/relay)
 room(server/keys USES server/directory server/front server/net server/config storage/change)
@@ -269,23 +270,25 @@ room(server/imap/command USES server/dialog server/front server/imap/session ser
 	server/imap/syntax storage/mail storage/query server/config replication/router)
 room(server/sieve USES server/front server/auth replication/router)
 room(server/lmtp USES server/front server/net server/dialog server/auth server/users server/sieve
-	server/config server/relay server/imap/syntax storage/mail replication/router)
+	server/config server/relay server/imap/syntax storage/mail replication/router
+	server/addresses)
 room(server/managesieve USES server/front server/net server/dialog server/auth server/config
 	server/sieve replication/router)
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
 	storage/mail server/config replication/router)
 room(server/mta USES server/front server/net server/dialog server/auth server/config
-	server/directory storage/change replication/router)
+	server/directory storage/change replication/router server/addresses)
 room(server/http USES server/front server/net server/dialog server/auth server/config)
 room(server/autoconfig USES server/http server/front server/config)
 room(server/jmap/form USES storage/mail)
 room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth
 	server/http server/config server/sieve storage/mail replication/router)
 room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server/dialog server/config
-	server/auth server/imap/syntax storage/mail storage/query replication/router)
+	server/auth server/imap/syntax storage/mail storage/query replication/router
+	server/addresses)
 room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front
 	server/dialog server/auth server/config server/sieve server/relay storage/mail
-	replication/router)
+	replication/router server/addresses)
 room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)
 room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
@@ -302,7 +305,7 @@ room(server/standby USES server/admin server/config server/directory server/fron
 room(server/admin/routes USES server/standby replication/standby
 	server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
-	server/sieve server/push server/jmap/send storage/change storage/erase)
+	server/sieve server/push server/jmap/send storage/change storage/erase server/addresses)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
 	storage/change server/front server/auth server/config)
 include(server/console/files.cmake)

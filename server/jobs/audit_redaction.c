@@ -1,8 +1,8 @@
 #include "server/jobs/audit_redaction.h"
 
+#include "server/addresses/recipient_names.h"
+#include "server/addresses/resolver.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/recipient_names.h"
-#include "server/auth/resolver.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/front/front.h"

@@ -1,7 +1,7 @@
 #include "server/jobs/server_mail.h"
 
 #include "replication/router/upload.h"
-#include "server/auth/sender_rule.h"
+#include "server/addresses/sender_rule.h"
 #include "server/config/config.h"
 #include "storage/base/clock.h"
 #include "storage/mail/mail_build.h"

@@ -6,7 +6,7 @@
 #define SERVER_LMTP_LMTP_DELIVERY_H
 
 #include "proto/op.pb-c.h"
-#include "server/auth/resolver.h"
+#include "server/addresses/resolver.h"
 #include "server/front/front.h"
 #include "storage/base/bytes.h"
 

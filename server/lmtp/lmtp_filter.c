@@ -15,7 +15,7 @@
  *        checks that itself, so only other answers need a query. */
 #include "server/lmtp/lmtp_filter.h"
 
-#include "server/auth/sender_rule.h"
+#include "server/addresses/sender_rule.h"
 #include "server/front/limited.h"
 #include "server/lmtp/lmtp_claim.h"
 #include "server/lmtp/lmtp_decision.h"

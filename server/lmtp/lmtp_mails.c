@@ -1,6 +1,6 @@
 #include "server/lmtp/lmtp_mails.h"
 
-#include "server/auth/sender_check.h"
+#include "server/addresses/sender_check.h"
 #include "server/config/config.h"
 #include "server/lmtp/lmtp_sender.h"
 #include "storage/base/logfmt.h"

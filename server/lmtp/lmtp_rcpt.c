@@ -1,8 +1,8 @@
 /* lmtp_rcpt.c: RCPT. The resolver finds the accounts for the address. Those that an earlier command
  * of the transaction has not reached become recipients, and their Sieve scripts are read. */
-#include "server/auth/account_address.h"
+#include "server/addresses/account_address.h"
+#include "server/addresses/bound_address.h"
 #include "server/auth/account_name.h"
-#include "server/auth/bound_address.h"
 #include "server/config/config.h"
 #include "server/dialog/account_names.h"
 #include "server/front/activity.h"

@@ -5,10 +5,10 @@
  * The usual author is the address that received the message, which needs no read. */
 #include "server/lmtp/lmtp_sender.h"
 
+#include "server/addresses/sender_check.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/sender_check.h"
-#include "server/auth/sender_rule.h"
 #include "storage/base/logfmt.h"
 
 #include <glib.h>

@@ -1,7 +1,7 @@
 #include "server/mta/mta_forwards.h"
 
-#include "server/auth/forward_address.h"
-#include "server/auth/resolver.h"
+#include "server/addresses/forward_address.h"
+#include "server/addresses/resolver.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/front/front.h"

@@ -8,13 +8,13 @@
  * returned in place of all accounts, and LMTP expands it. The map recipients returns bound
  * addresses instead, which always lead to their accounts. The map destinations also returns forward
  * addresses for outside targets, and the map targets reverses those. */
-#include "server/auth/account_address.h"
+#include "server/addresses/account_address.h"
+#include "server/addresses/bound_address.h"
+#include "server/addresses/forward_address.h"
+#include "server/addresses/sender_check.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/account_name.h"
-#include "server/auth/bound_address.h"
-#include "server/auth/forward_address.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/sender_check.h"
-#include "server/auth/sender_rule.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/mta/mta_forwards.h"

@@ -6,7 +6,7 @@
  *
  * The answer is never OK, which would make Postfix skip its remaining restrictions. */
 #include "replication/router/label.h"
-#include "server/auth/bound_address.h"
+#include "server/addresses/bound_address.h"
 #include "server/config/config.h"
 #include "server/front/activity.h"
 #include "server/front/history_note.h"

@@ -4,7 +4,7 @@
 #ifndef SERVER_MTA_MTA_RECIPIENT_H
 #define SERVER_MTA_MTA_RECIPIENT_H
 
-#include "server/auth/resolver.h"
+#include "server/addresses/resolver.h"
 #include "storage/base/buf.h"
 
 /* Embedded in a session, and initially all zero. */

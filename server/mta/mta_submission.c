@@ -2,9 +2,9 @@
 #include "server/mta/mta_submission.h"
 
 #include "replication/router/label.h"
+#include "server/addresses/sender_check.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/account_name.h"
-#include "server/auth/sender_check.h"
-#include "server/auth/sender_rule.h"
 #include "server/config/config.h"
 #include "server/front/history_note.h"
 #include "server/front/name_read.h"

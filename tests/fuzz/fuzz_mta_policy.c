@@ -1,6 +1,6 @@
 /* The requests of the policy service: no input crashes the parser, an incomplete request is
  * bounded, and the way the bytes are cut changes nothing. Addresses in them survive writing. */
-#include "server/auth/bound_address.h"
+#include "server/addresses/bound_address.h"
 #include "server/mta/mta_parse.h"
 
 #include <assert.h>

@@ -3,8 +3,8 @@
  * SMTP. The same bytes are also a From field for the sender rule, and the header of an arriving
  * message for the history. */
 #include "replication/router/label.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/sender_rule.h"
 #include "server/jmap/send/outgoing.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "storage/base/limits.h"

@@ -2,10 +2,10 @@
  * the targets, and write the row. */
 #include "server/admin/routes/alias_routes.h"
 
+#include "server/addresses/resolver.h"
 #include "server/admin/routes/alias_json.h"
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/resolver.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/name_change.h"
 #include "server/front/name_read.h"

@@ -1,10 +1,10 @@
 #include "server/admin/routes/domain_routes.h"
 
+#include "server/addresses/resolver.h"
 #include "server/admin/list_query.h"
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/domain_json.h"
 #include "server/admin/routes/domain_change.h"
-#include "server/auth/resolver.h"
 #include "server/config/config.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"

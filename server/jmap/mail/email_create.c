@@ -3,7 +3,7 @@
  *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
  *
  * The account's memory counts the blobs of the one at hand. Its text is streamed. */
-#include "server/auth/sender_rule.h"
+#include "server/addresses/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/dialog/message_limit.h"
 #include "server/jmap/call/account.h"

@@ -1,7 +1,7 @@
 #include "server/jmap/send/outgoing.h"
 
+#include "server/addresses/sender_rule.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/sender_rule.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/header_form.h"
 #include "server/jmap/form/jmap_limits.h"

@@ -1,7 +1,7 @@
 #include "server/jmap/send/senders.h"
 
+#include "server/addresses/sender_rule.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
 #include "storage/base/account_key.h"

@@ -1,10 +1,10 @@
-/* senders.h: applies rule JS1 (server/auth/sender_check.h) within a JMAP call. senders_check()
+/* senders.h: applies rule JS1 (server/addresses/sender_check.h) within a JMAP call. senders_check()
  * looks the addresses up, so that senders_allow() can answer immediately. Thread: the loop of the
  * connection. */
 #ifndef SERVER_JMAP_SEND_SENDERS_H
 #define SERVER_JMAP_SEND_SENDERS_H
 
-#include "server/auth/sender_check.h"
+#include "server/addresses/sender_check.h"
 #include "server/jmap/call/method.h"
 
 struct config;

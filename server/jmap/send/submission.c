@@ -4,7 +4,7 @@
  *
  * Once a mail has left the call is never refused as a whole: the client has to hear of that
  * mail. */
-#include "server/auth/sender_rule.h"
+#include "server/addresses/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"

@@ -1,4 +1,4 @@
-#include "server/auth/bound_address.h"
+#include "server/addresses/bound_address.h"
 
 #include "server/auth/mail_name.h"
 #include "storage/base/base64.h"

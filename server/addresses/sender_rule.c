@@ -1,4 +1,4 @@
-#include "server/auth/sender_rule.h"
+#include "server/addresses/sender_rule.h"
 
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"

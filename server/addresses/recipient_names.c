@@ -1,4 +1,4 @@
-#include "server/auth/recipient_names.h"
+#include "server/addresses/recipient_names.h"
 
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"

@@ -10,8 +10,8 @@
  *
  * The address is not signed, because bounces disclose it and because it must outlive a change of
  * the cluster's secret. Instead, it is valid only for queued messages (MX4). Pure; thread: any. */
-#ifndef SERVER_AUTH_BOUND_ADDRESS_H
-#define SERVER_AUTH_BOUND_ADDRESS_H
+#ifndef SERVER_ADDRESSES_BOUND_ADDRESS_H
+#define SERVER_ADDRESSES_BOUND_ADDRESS_H
 
 #include "storage/base/arena.h"
 #include "storage/base/buf.h"

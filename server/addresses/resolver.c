@@ -3,15 +3,15 @@
  *
  * An account that is found under its whole address needs no domain row, so its mail does not depend
  * on the partition of its domain. */
-#include "server/auth/resolver.h"
+#include "server/addresses/resolver.h"
 
+#include "server/addresses/bound_address.h"
+#include "server/addresses/forward_address.h"
+#include "server/addresses/recipient_names.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/auth.h"
-#include "server/auth/bound_address.h"
-#include "server/auth/forward_address.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
-#include "server/auth/recipient_names.h"
-#include "server/auth/sender_rule.h"
 #include "server/auth/userdb_follow.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"

@@ -3,8 +3,8 @@
  * account of a suspended domain may send from no address.
  *
  * Thread: the front's loop. */
-#ifndef SERVER_AUTH_SENDER_CHECK_H
-#define SERVER_AUTH_SENDER_CHECK_H
+#ifndef SERVER_ADDRESSES_SENDER_CHECK_H
+#define SERVER_ADDRESSES_SENDER_CHECK_H
 
 struct front;
 struct sender_check;

@@ -12,8 +12,8 @@
  * A suspension defers an alias only if it affects the alias itself or all of its targets.
  *
  * Thread: the front's loop. */
-#ifndef SERVER_AUTH_RESOLVER_H
-#define SERVER_AUTH_RESOLVER_H
+#ifndef SERVER_ADDRESSES_RESOLVER_H
+#define SERVER_ADDRESSES_RESOLVER_H
 
 #include "proto/row.pb-c.h"
 #include "storage/base/bytes.h"

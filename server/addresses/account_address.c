@@ -1,8 +1,8 @@
-#include "server/auth/account_address.h"
+#include "server/addresses/account_address.h"
 
+#include "server/addresses/recipient_names.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/recipient_names.h"
-#include "server/auth/sender_rule.h"
 #include "storage/base/account_row.h"
 #include "storage/base/buf.h"
 #include "storage/base/idna.h"

@@ -1,6 +1,6 @@
-#include "server/auth/forward_address.h"
+#include "server/addresses/forward_address.h"
 
-#include "server/auth/bound_address.h"
+#include "server/addresses/bound_address.h"
 #include "storage/base/base64.h"
 
 #include <glib.h>

@@ -1,7 +1,7 @@
 /* account_address.h: an account's own mail addresses, as opposed to its aliases. Pure; thread:
  * any. */
-#ifndef SERVER_AUTH_ACCOUNT_ADDRESS_H
-#define SERVER_AUTH_ACCOUNT_ADDRESS_H
+#ifndef SERVER_ADDRESSES_ACCOUNT_ADDRESS_H
+#define SERVER_ADDRESSES_ACCOUNT_ADDRESS_H
 
 #include "proto/row.pb-c.h"
 

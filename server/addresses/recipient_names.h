@@ -1,8 +1,8 @@
 /* recipient_names.h: the account names that a mail address can stand for, in order of precedence.
  * The first account or alias with one of these names receives the address's mail (resolver.h).
  * Pure; thread: any. */
-#ifndef SERVER_AUTH_RECIPIENT_NAMES_H
-#define SERVER_AUTH_RECIPIENT_NAMES_H
+#ifndef SERVER_ADDRESSES_RECIPIENT_NAMES_H
+#define SERVER_ADDRESSES_RECIPIENT_NAMES_H
 
 #include "storage/base/bytes.h"
 

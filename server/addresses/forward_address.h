@@ -5,8 +5,8 @@
  *
  * Both fields are in base64url. The domain is among those of bound addresses, so SMTP clients
  * cannot use it either (MX4). Pure; thread: any. */
-#ifndef SERVER_AUTH_FORWARD_ADDRESS_H
-#define SERVER_AUTH_FORWARD_ADDRESS_H
+#ifndef SERVER_ADDRESSES_FORWARD_ADDRESS_H
+#define SERVER_ADDRESSES_FORWARD_ADDRESS_H
 
 #include "storage/base/arena.h"
 #include "storage/base/bytes.h"

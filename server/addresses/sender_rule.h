@@ -1,7 +1,7 @@
 /* sender_rule.h: the parts of rule JS1 that need no lookup; sender_check.h applies the whole rule.
  * Pure; thread: any. */
-#ifndef SERVER_AUTH_SENDER_RULE_H
-#define SERVER_AUTH_SENDER_RULE_H
+#ifndef SERVER_ADDRESSES_SENDER_RULE_H
+#define SERVER_ADDRESSES_SENDER_RULE_H
 
 #include "storage/base/bytes.h"
 

@@ -1,9 +1,9 @@
 /* sender_check.c: the account's row -> its assigned addresses -> the resolver. */
-#include "server/auth/sender_check.h"
+#include "server/addresses/sender_check.h"
 
+#include "server/addresses/resolver.h"
+#include "server/addresses/sender_rule.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/resolver.h"
-#include "server/auth/sender_rule.h"
 #include "server/front/account_entry.h"
 #include "server/front/front.h"
 #include "server/front/name_read.h"
