@@ -254,6 +254,7 @@ room(server/directory USES server/front storage/change replication/router)
 room(server/auth USES server/directory server/front server/net server/config server/users storage/change
 	storage/mail)
 room(server/addresses USES server/auth server/directory server/front server/config storage/mail)
+room(server/sending USES server/directory server/front server/config)
 room(server/dialog USES server/directory server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
 room(server/jobs USES server/directory server/front server/config storage/query storage/erase
@@ -277,7 +278,7 @@ room(server/managesieve USES server/front server/net server/dialog server/auth s
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
 	storage/mail server/config replication/router)
 room(server/mta USES server/front server/net server/dialog server/auth server/config
-	server/directory storage/change replication/router server/addresses)
+	server/directory storage/change replication/router server/addresses server/sending)
 room(server/http USES server/front server/net server/dialog server/auth server/config)
 room(server/autoconfig USES server/http server/front server/config)
 room(server/jmap/form USES storage/mail)
@@ -288,7 +289,7 @@ room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server
 	server/addresses)
 room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front
 	server/dialog server/auth server/config server/sieve server/relay storage/mail
-	replication/router server/addresses)
+	replication/router server/addresses server/sending)
 room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)
 room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
@@ -298,14 +299,15 @@ room(server/admin USES server/http server/net server/front server/dialog server/
 	server/config server/directory storage/change)
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
 	server/auth server/config server/directory server/imap/syntax server/sieve server/push
-	storage/change)
+	storage/change server/sending)
 include(server/admin/reports/health_advice.cmake)
 room(server/standby USES server/admin server/config server/directory server/front
 	replication/partition replication/standby storage/scrub)
 room(server/admin/routes USES server/standby replication/standby
 	server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
-	server/sieve server/push server/jmap/send storage/change storage/erase server/addresses)
+	server/sieve server/push server/jmap/send storage/change storage/erase server/addresses
+	server/sending)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
 	storage/change server/front server/auth server/config)
 include(server/console/files.cmake)

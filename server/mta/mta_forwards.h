@@ -17,7 +17,7 @@
 #ifndef SERVER_MTA_MTA_FORWARDS_H
 #define SERVER_MTA_MTA_FORWARDS_H
 
-#include "server/auth/send_limit.h"
+#include "server/sending/send_limit.h"
 #include "storage/base/arena.h"
 
 #include <glib.h>

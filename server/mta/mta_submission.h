@@ -14,8 +14,8 @@
 #ifndef SERVER_MTA_MTA_SUBMISSION_H
 #define SERVER_MTA_MTA_SUBMISSION_H
 
-#include "server/auth/send_limit.h"
 #include "server/mta/mta_private.h"
+#include "server/sending/send_limit.h"
 
 /* `action` is DUNNO or an SMTP reply. */
 typedef void mta_submission_then(struct dialog *d, enum mta_outcome outcome, const char *action);

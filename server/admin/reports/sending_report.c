@@ -1,10 +1,10 @@
 #include "server/admin/reports/sending_report.h"
 
 #include "server/admin/reports/admin_json.h"
-#include "server/auth/send_limit.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/front/account_entry.h"
+#include "server/sending/send_limit.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/time_units.h"
 

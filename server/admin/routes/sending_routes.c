@@ -2,10 +2,10 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/sending_report.h"
-#include "server/auth/send_limit.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
 #include "server/front/limited.h"
+#include "server/sending/send_limit.h"
 
 struct sending_call {
 	struct pending *pending;

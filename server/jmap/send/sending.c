@@ -6,7 +6,6 @@
  * between, it begins again. */
 #include "server/jmap/send/sending.h"
 
-#include "server/auth/send_limit.h"
 #include "server/config/config.h"
 #include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
@@ -18,6 +17,7 @@
 #include "server/jmap/send/send_history.h"
 #include "server/jmap/send/send_methods.h"
 #include "server/relay/relay.h"
+#include "server/sending/send_limit.h"
 #include "storage/base/clock.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/logfmt.h"

@@ -6,8 +6,8 @@
  *        continues in the background.
  *
  * Thread: the front's loop, unless a function takes an ask. */
-#ifndef SERVER_AUTH_SEND_LIMIT_H
-#define SERVER_AUTH_SEND_LIMIT_H
+#ifndef SERVER_SENDING_SEND_LIMIT_H
+#define SERVER_SENDING_SEND_LIMIT_H
 
 #include "server/front/ask.h"
 #include "storage/base/send_counter.h"

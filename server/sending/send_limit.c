@@ -1,4 +1,4 @@
-#include "server/auth/send_limit.h"
+#include "server/sending/send_limit.h"
 
 #include "server/config/config.h"
 #include "server/directory/directory_ask.h"
