@@ -286,7 +286,7 @@ def test_the_relay_accepted_or_refused_it(server, relay):
 
 def test_events_without_a_cause_make_no_claims(capsys):
     from tidemark.backup.story import Story
-    from tidemark.backup.trace_text import print_mails
+    from tidemark.trace.trace_text import print_mails
     jmap = {"service": "jmap"}
     story = Story({"folders": [{"id": 1, "name": "INBOX"}, {"id": 2, "name": "Work"}], "flags": [],
                    "events": [{"when": 1, "number": 1, "folder": 1, **e} for e in (

@@ -1,1 +1,1 @@
-"""Backups and the tools that read them: ops/backup, ops/restore, ops/undelete and ops/trace."""
+"""Backups and the tools that read them: ops/backup, ops/restore, ops/undelete and ops/rescue."""

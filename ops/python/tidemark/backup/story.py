@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any
 
-from tidemark.backup.traced import Step, TracedMail
+from tidemark.trace.traced import Step, TracedMail
 
 Event = dict[str, Any]
 Place = tuple[int, int]  # a folder's number, UID

@@ -4,7 +4,7 @@ from tidemark.cli.table import Command, Option, Verb, Word
 
 COMMAND = Command(
     "show what happened to an account's messages, and which client or filter did it",
-    (Verb("", "", "backup.tracing:run",
+    (Verb("", "", "trace.tracing:run",
           """For each message, the command shows when it arrived, which MTA delivered it, and
           which line of which Sieve script acted on it. It then lists the clients that marked
           the message as read, or flagged, moved, copied or deleted it, with their IP

@@ -9,14 +9,14 @@ from typing import Any
 
 from tidemark.account.show import SCRAM_REASONS
 from tidemark.backup.commands import guarded
-from tidemark.backup.trace_text import (ATTEMPTS, print_attempts, print_folder_steps, print_mails,
-                                        print_scram_failures, print_worded)
-from tidemark.backup.traced import Trace, about_of, read_trace
 from tidemark.backup.words import DAY_SECONDS, counted, moment_of, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin, page_of
 from tidemark.migrate.usage import Usage
 from tidemark.messages import say
+from tidemark.trace.trace_text import (ATTEMPTS, print_attempts, print_folder_steps, print_mails,
+                                       print_scram_failures, print_worded)
+from tidemark.trace.traced import Trace, about_of, read_trace
 
 Json = dict[str, Any]
 

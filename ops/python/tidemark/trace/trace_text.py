@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any, Protocol
 
 from tidemark.account.show import SCRAM_REASONS
-from tidemark.backup.traced import Step, TracedMail, about_of
 from tidemark.backup.words import size_text, time_text
+from tidemark.trace.traced import Step, TracedMail, about_of
 from tidemark.terminal import clean
 
 FLAGS = {  # what people call it when it is set, and when it is cleared

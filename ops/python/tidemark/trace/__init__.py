@@ -1,0 +1,1 @@
+"""The command ops/trace: what happened to the messages of an account."""
