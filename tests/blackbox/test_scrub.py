@@ -17,7 +17,7 @@ from lib.cold_stores import await_packing
 from lib.logfiles import newest
 from lib.server import Server, with_hooks
 from lib.waiting import wait_until
-from tidemark.backup import scrubbing
+from tidemark.scrub import scrubbing
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -5,7 +5,7 @@ from tidemark.cli.table import Command, Option, Verb
 
 COMMAND = Command(
     "show or start the verification and repair of all stored data",
-    (Verb("", "", "backup.scrubbing:run",
+    (Verb("", "", "scrub.scrubbing:run",
           """Each node verifies all its data in the background within scrub.period, and repairs
           the damage that it finds. The command shows the progress and the known damage of all
           nodes. If a message cannot be repaired, the command names it, a backup that has an

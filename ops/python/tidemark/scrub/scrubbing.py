@@ -9,12 +9,12 @@ from tidemark.admin import Json, Refused
 from tidemark.backup.audit import place_text
 from tidemark.backup.commands import guarded
 from tidemark.backup.heal_hint import restore_command
-from tidemark.backup.intact import find_backups
 from tidemark.backup.vault import Vault
 from tidemark.backup.words import counted, size_text, time_text
 from tidemark.cli.parser import Given
 from tidemark.messages import Trouble, print_json, say, silenced
 from tidemark.migrate.admin import Admin
+from tidemark.scrub.intact import find_backups
 
 POLL_SECONDS = 0.2
 PROGRESS_SECONDS = 10
