@@ -133,6 +133,7 @@ static int apply_logs(struct standby_copy *c)
 {
 	int rc = OK;
 
+	assert(c->state->point == NULL || standby_has_reached(c->state->point, c->held)); /* SB4 */
 	for (unsigned i = 0; i < c->count; i++) {
 		struct copied_partition *p = &c->partitions[i];
 
@@ -215,7 +216,7 @@ static int record_installation(struct standby_copy *c, Tm__StandbyState *result,
 
 	if (next.point == NULL || next.installation != NULL)
 		return forget_point(c);
-	assert(standby_has_reached(result->point, c->held));
+	assert(standby_has_reached(result->point, c->held)); /* SB4 */
 	installation.result = result;
 	installation.partition = sample.partition.v;
 	installation.generation = sample.generation;
@@ -247,9 +248,11 @@ static int use_generation(struct standby_copy *c, struct pgen new, log_seq appli
 static int switch_generations(struct standby_copy *c, const struct pgen *to,
 			      const struct log_pos *at, size_t count)
 {
+	assert(c->state->point == NULL || c->state->installation != NULL); /* SBC2 */
 	for (size_t i = 0; i < count; i++) {
 		struct flush_partition *flush = &c->partitions[to[i].partition.v].flush;
 
+		assert(staging_is_ready(c->partitions[to[i].partition.v].staging)); /* SB4 */
 		if (flush->state != NULL)
 			flusher_unregister(c->db->flusher, flush);
 	}
@@ -312,7 +315,8 @@ int standby_copy_advance(struct standby_copy *c, Tm__SyncPoint *point, int64_t a
 	bool has_reached = has_all_rows(c) && standby_has_reached(point, c->held);
 	Tm__StandbyState next = TM__STANDBY_STATE__INIT;
 
-	assert(c->writes == 0 && !c->state->diverged);
+	assert(c->writes == 0);      /* SBC1: the logs are on the disk before their point */
+	assert(!c->state->diverged); /* SB5 */
 	if (!has_reached && !standby_applies_early(c->state->point))
 		return ERR_MISSING;
 	next.point = point;

@@ -8,6 +8,7 @@
 #include "storage/erase/eraser.h"
 #include "storage/scrub/scrubber.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <stdlib.h>
 
@@ -305,6 +306,7 @@ static int serve_erasures(struct puller *p, const Tm__SyncPoint *point)
 	uint64_t earlier[STANDBY_ERASURES_MAX];
 	size_t earlier_count = eraser_list_done(p->eraser, earlier, STANDBY_ERASURES_MAX);
 
+	assert(standby_has_reached(point, p->copy->held)); /* SB8 */
 	p->report.n_erased = 0;
 	for (size_t i = 0; i < point->n_erasures && i < STANDBY_ERASURES_MAX; i++)
 		if (point->erasures[i] != 0 &&

@@ -8,7 +8,7 @@
 
 log_seq standby_offered_seq(log_seq applied, log_seq last, uint32_t open_pieces)
 {
-	assert(open_pieces <= applied.v && applied.v <= last.v);
+	assert(open_pieces <= applied.v && applied.v <= last.v); /* SB1 */
 	if (mistake_active("standby-gets-uncommitted"))
 		return last;
 	return (log_seq){ applied.v - open_pieces };

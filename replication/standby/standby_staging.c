@@ -96,6 +96,7 @@ int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer)
 
 int staging_take_entries(struct staging *s, struct entries *entries)
 {
+	assert(s->offset > 0); /* SB4: the snapshot's position is known */
 	entries_move(entries, &s->queued);
 	return s->is_received ? apply_queued(s) : OK;
 }

@@ -135,7 +135,8 @@ static int become_main_site(struct standby_run *r, bool has_everything)
 		buf_printf(r->why, "cannot complete the standby's copy: %s", err_name(rc));
 		return rc;
 	}
-	assert(state->point != NULL);
+	assert(state->point != NULL);                                                   /* SB4 */
+	assert(!has_everything || state->point->phase == TM__SITE_PHASE__SITE_RETIRED); /* SB7 */
 	/* D4: the main site has taken UIDVALIDITY values from its own clock. */
 	int64_t main_now = clock_real_seconds() + (state->point->time_ms - state->asked_ms) / 1000;
 
