@@ -284,7 +284,7 @@ void bulk_reserve(struct bulk *b, uint32_t file)
 
 	pthread_mutex_lock(&b->lock);
 	if (number > b->highest) {
-		assert(b->fd < 0 && b->added_count == 0);
+		assert(b->fd < 0 && b->added_count == 0); /* BU3 */
 		b->highest = b->number = b->ended = b->last_inherited = number;
 	}
 	pthread_mutex_unlock(&b->lock);
@@ -400,6 +400,7 @@ int bulk_write(struct bulk *b)
 	let_go(b);
 	b->added_count = 0;
 	pthread_mutex_lock(&b->lock);
+	assert(b->adding && b->number > b->ended); /* BU2: it has not settled during the write */
 	bulk_list_file(b, b->number)->bytes = b->end;
 	b->adding = false;
 	pthread_mutex_unlock(&b->lock);

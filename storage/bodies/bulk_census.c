@@ -285,7 +285,7 @@ void bulk_census_record(struct bulk_census *c, const struct file_usage *u)
 	struct file_summary s = summary_of(c, u->file.number);
 	uint64_t used_bytes = u->live_bytes + s.garbage_bytes;
 
-	assert(u->file.settled);
+	assert(u->file.settled); /* BI2 */
 	if (c->scope != CENSUS_INDEXING &&
 	    (!atomic_load(&c->k->ledger.is_indexed) ||
 	     (s.counted_bytes == u->file.bytes && s.used_bytes == used_bytes)))

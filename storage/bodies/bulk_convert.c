@@ -272,6 +272,7 @@ int bulk_convert_pause(struct bulk_convert *c)
 
 int bulk_convert_end_scan(struct bulk_convert *c)
 {
+	assert(!c->has_scan_to_end || c->phase != PHASE_SCAN); /* BC1 */
 	int rc = c->has_scan_to_end ? save_cursor(c, bulk_ledger_places().hi) : OK;
 
 	c->has_scan_to_end = false;

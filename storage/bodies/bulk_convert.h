@@ -10,6 +10,8 @@
  *
  * A rebuilt store lacks the second row, and is therefore scanned again.
  *
+ * Invariant BC1: the second row never passes a large chunk that has not moved and has no mark.
+ *
  * Thread: one that may block, except for the marks. */
 #ifndef STORAGE_BODIES_BULK_CONVERT_H
 #define STORAGE_BODIES_BULK_CONVERT_H

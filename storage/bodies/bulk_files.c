@@ -168,7 +168,7 @@ void bulk_remove(struct bulk *b, uint32_t file)
 {
 	char path[PATH_MAX];
 
-	assert(bulk_is_settled(b, file));
+	assert(bulk_is_settled(b, file)); /* BU2 */
 	pthread_mutex_lock(&b->directory_lock);
 	pthread_mutex_lock(&b->lock);
 	bulk_unlist_file(b, file);
@@ -218,7 +218,7 @@ int bulk_trim(struct bulk *b, uint32_t file, const struct bulk_place *kept, size
 	char path[PATH_MAX], trimmed[PATH_MAX];
 	struct stat st;
 
-	assert(bulk_is_settled(b, file) && count > 0);
+	assert(bulk_is_settled(b, file) && count > 0); /* BU2 */
 	int old = open(bulk_path(path, b->dir, file), O_RDWR | O_CLOEXEC);
 
 	if (old < 0)

@@ -167,6 +167,7 @@ void bulk_mover_discard(struct bulk_mover *m)
 	if (m->file == 0)
 		return;
 	if (m->fd >= 0) {
+		assert(m->committed == 0); /* BU2 */
 		close(m->fd);
 		m->fd = -1;
 		bulk_discard_compressed(m->k->bulk, m->file);
@@ -217,6 +218,8 @@ int bulk_mover_commit(struct bulk_mover *m)
 	while (rc == OK && m->committed < m->moves->len) {
 		guint count = MIN(m->moves->len - m->committed, BATCH_MOVES);
 
+		assert(m->fd < 0 && !m->has_failed);           /* BU1 */
+		assert(!bulk_is_settled(m->k->bulk, m->file)); /* BU2 */
 		rc = write_moves(m->k, &g_array_index(m->moves, struct move, m->committed), count);
 		m->committed += rc == OK ? count : 0;
 	}
@@ -255,6 +258,7 @@ static int append(struct bulk_mover *m, struct span key, struct span record,
 		rc = file_write(m->fd, m->bytes, record.at, record.bytes);
 	if (rc < 0)
 		return rc;
+	assert(m->committed == 0); /* BM3: a file with places does not grow */
 	const struct bulk_place to = { .file = m->file,
 				       .bytes = header.chunk_bytes,
 				       .at = m->bytes,

@@ -563,6 +563,7 @@ static void remove_empty(struct bulk_sweep *s)
 		struct counted *c = &s->files[i];
 		bool is_free = may_be_removed(s, c);
 
+		assert(!is_free || c->is_counted); /* BI3 */
 		if (is_free && c->kept.bytes == 0) {
 			bulk_remove(s->k->bulk, c->use.file.number);
 			continue;
