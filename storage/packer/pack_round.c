@@ -161,10 +161,12 @@ static int commit_round(struct pack_job *j, uint64_t round, const GPtrArray *unk
 	return OK;
 }
 
-/* Deletes those of the packs that are in `store`. Continues after a failure, since one protected
+/* Deletes the expired packs that are in `store`. Continues after a failure, since one protected
  * object must not keep all others. Returns the last error. */
-static int delete_in_store(struct pack_job *j, struct object_store *store, const GPtrArray *packs)
+static int delete_in_store(struct pack_job *j, struct object_store *store,
+			   const struct expired_packs *expired)
 {
+	const GPtrArray *packs = expired->present;
 	const char *store_name = object_store_name(store);
 	struct pack_store_status *status = pack_store_status(j, store_name);
 	unsigned failures = 0;
@@ -177,6 +179,8 @@ static int delete_in_store(struct pack_job *j, struct object_store *store, const
 
 		if (strcmp(pack->name->store, store_name) != 0)
 			continue;
+		/* CP6, and CP10: only an identified store has a complete listing. */
+		assert(pack_complete_listing(expired->listings, store_name) != NULL);
 		if (j->stores_mark != pack_stores_mark(j))
 			return pack_fail(j, ERR_BUSY, "the stores have just changed");
 		pack_object_name(name, j->o.cluster, j->o.partition, pack_id_of(pack->name));
@@ -200,7 +204,7 @@ static int delete_expired(struct pack_job *j, const struct expired_packs *expire
 	int result = OK;
 
 	for (size_t i = 0; i < expired->listings->count; i++) {
-		int rc = delete_in_store(j, expired->listings->of[i].store, expired->present);
+		int rc = delete_in_store(j, expired->listings->of[i].store, expired);
 
 		result = rc < 0 ? rc : result;
 	}

@@ -133,6 +133,7 @@ static bool add_body(struct pack_job *j, struct attempt *a, struct pack_item *it
 		a->object.bytes = row->offset;
 		return false;
 	}
+	assert(a->record.n_bodies < PACK_BATCH_MAX_BODIES); /* CP1 */
 	a->sources[a->record.n_bodies] = item;
 	a->record.bodies[a->record.n_bodies++] = body;
 	return true;
@@ -163,6 +164,8 @@ static bool matches_source(const struct attempt *a, size_t i, struct buf *chunk)
 	struct pack_body body = pack_body_of(a->sources[i]->message.guid, row);
 	const char *stored = a->object.at + row->offset;
 
+	/* CP3: omit_deleted() has not yet separated the rows from their sources. */
+	assert(memcmp(a->record.bodies[i]->guid.data, body.guid.b, sizeof(guid)) == 0);
 	for (uint32_t n = 0; n < row->n_chunk_bytes; stored += row->chunk_bytes[n++]) {
 		buf_reset(chunk);
 		if (pack_open_chunk(&body, n, span_of(stored, row->chunk_bytes[n]), chunk) < 0 ||
@@ -330,6 +333,7 @@ int pack_write_batch(struct pack_job *j, struct pack_batch *b)
 {
 	int rc = OK;
 
+	assert(strcmp(j->verified_store, j->settings.write) == 0); /* CP4 */
 	for (size_t i = 0; rc == OK && i < b->count;) {
 		struct attempt a;
 
