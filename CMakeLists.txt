@@ -302,7 +302,7 @@ room(server/admin/reports USES server/admin server/http server/front server/dial
 	storage/change server/sending)
 include(server/admin/reports/health_advice.cmake)
 room(server/standby USES server/admin server/config server/directory server/front
-	replication/partition replication/standby storage/scrub)
+	replication/partition replication/standby storage/scrub storage/change)
 room(server/admin/routes USES server/standby replication/standby
 	server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax

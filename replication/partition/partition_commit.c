@@ -15,6 +15,7 @@
 #include "storage/base/mistakes.h"
 #include "storage/change/apply.h"
 #include "storage/change/batch.h"
+#include "storage/change/directory.h"
 #include "storage/state/flag_scope.h"
 
 #include <assert.h>

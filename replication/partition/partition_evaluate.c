@@ -19,7 +19,6 @@
 #include "storage/base/prefetch.h"
 #include "storage/change/batch.h"
 #include "storage/change/evaluate.h"
-#include "storage/change/logins.h"
 #include "storage/change/op_table.h"
 #include "storage/state/store.h"
 
@@ -128,16 +127,15 @@ static void evaluate_withdraw(struct batch *b, const Tm__Op *op, Tm__OpResult *r
 	batch_add_change(b, c);
 }
 
-static bool has_receipt(const Tm__Op *op)
+/* Returns false if the op must be refused, because earlier releases could not be locked out. */
+static bool lock_out_older(const struct partition *p, const Tm__Op *op)
 {
-	return op->what_case == TM__OP__WHAT_NOTE_RECEIPT ||
-	       (op->what_case == TM__OP__WHAT_APPEND && op->append->receipt != NULL);
-}
+	struct op_format format = op_format_of(op);
 
-static bool may_pause(const Tm__Op *op)
-{
-	return op->what_case == TM__OP__WHAT_CHANGE_ACCOUNT &&
-	       (op->change_account->secure || op->change_account->block_pauses);
+	if (format.feature == 0 ||
+	    (format.is_optional && !node_knows(p->owner->node, format.feature)))
+		return true;
+	return partition_may_store(p, format.feature) || format.is_optional;
 }
 
 static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_job *j)
@@ -163,15 +161,9 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 		.result = &b->ops[b->op_count].result,
 	};
 
-	/* An earlier release would ignore the pause. A full disk must not prevent it, though. */
-	if (may_pause(j->op) && protocol_has(e.protocol, FEATURE_PAUSES))
-		(void)partition_may_store(p, FEATURE_PAUSES);
 	if (j->op->what_case == TM__OP__WHAT_WITHDRAW) {
 		evaluate_withdraw(b, j->op, e.result);
-	} else if ((op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) ||
-		   (logins_op_has_scope(j->op) && !partition_may_store(p, FEATURE_LOGIN_SCOPES)) ||
-		   (has_receipt(j->op) && !partition_may_store(p, FEATURE_RECEIPTS)) ||
-		   (op_changes_standby_row(j->op) && !partition_may_store(p, FEATURE_STANDBY))) {
+	} else if (!lock_out_older(p, j->op)) {
 		tm__op_result__init(e.result);
 		e.result->outcome = TM__OUTCOME__UNAVAILABLE;
 	} else {

@@ -134,12 +134,6 @@ Tm__SitePhase standby_feed_phase(const struct partition *p)
 	return p->standby->phase;
 }
 
-bool op_changes_standby_row(const Tm__Op *op)
-{
-	return op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
-	       strcmp(op->change_directory->key, STANDBY_ROW_KEY) == 0;
-}
-
 Tm__Record *standby_feed_loss_record(const struct partition *p, struct arena *a)
 {
 	Tm__DirectoryChanged change = TM__DIRECTORY_CHANGED__INIT;

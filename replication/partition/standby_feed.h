@@ -21,8 +21,6 @@ void standby_feed_tick(struct partition *p, uint64_t now_ms);
 
 bool standby_feed_is_on(const struct partition *p);
 Tm__SitePhase standby_feed_phase(const struct partition *p);
-/* Returns true for the only op that a stopped site accepts. */
-bool op_changes_standby_row(const Tm__Op *op);
 /* SB2: returns true if changes have to wait for the search of a point. */
 bool standby_feed_pauses(const struct partition *p);
 /* SB6, SB8: returns the last entry that need not be retained for the standby. */

@@ -8,8 +8,6 @@
 #include "proto/standby.pb-c.h"
 #include "storage/log/log.h"
 
-#define STANDBY_ROW_KEY "standby"
-
 enum { STANDBY_KEY_BYTES = 32, STANDBY_READS_MAX = 1024, STANDBY_ERASURES_MAX = 8 };
 
 /* ---- a leader ---- */

@@ -2,6 +2,7 @@
 
 #include "server/directory/directory_ask.h"
 #include "storage/base/clock.h"
+#include "storage/change/directory.h"
 
 #include <assert.h>
 #include <glib.h>

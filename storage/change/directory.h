@@ -12,6 +12,8 @@
 #include "proto/read.pb-c.h"
 #include "storage/base/arena.h"
 
+#define STANDBY_ROW_KEY "standby"
+
 struct directory; /* opaque */
 
 struct directory *directory_new(void);

@@ -1,8 +1,9 @@
-/* op_table.c: one row for each op. Each function of op_table.h reads one column. */
+/* op_table.c: one row for each op. Each column has a function in op_table.h. */
 #include "storage/change/op_table.h"
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
+#include "storage/change/directory.h"
 #include "storage/change/evaluate_audit.h"
 #include "storage/change/evaluate_console.h"
 #include "storage/change/evaluate_directory.h"
@@ -12,9 +13,12 @@
 #include "storage/change/evaluate_receipt.h"
 #include "storage/change/evaluate_restore.h"
 #include "storage/change/evaluate_sending.h"
+#include "storage/change/logins.h"
 #include "storage/change/pauses.h"
 
+#include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 static bool append_has_uids(const Tm__Append *op)
 {
@@ -80,6 +84,34 @@ static bool domain_change_frees_space(const Tm__ChangeDomain *op)
 	       op->action != TM__CHANGE_DOMAIN__ACTION__SET;
 }
 
+#define NO_FORMAT              ((struct op_format){ 0 })
+#define NEEDS(f)               ((struct op_format){ .feature = (f) })
+#define NEEDS_IF(condition, f) ((condition) ? NEEDS(f) : NO_FORMAT)
+
+/* An earlier release would ignore a pause. A full disk must not prevent it, though. */
+static struct op_format account_change_format(const Tm__Op *op)
+{
+	static_assert(FEATURE_LOGIN_SCOPES >= FEATURE_PAUSES, "the first covers the second");
+	if (logins_op_has_scope(op))
+		return NEEDS(FEATURE_LOGIN_SCOPES);
+	if (op->change_account->secure || op->change_account->block_pauses)
+		return (struct op_format){ .feature = FEATURE_PAUSES, .is_optional = true };
+	return NO_FORMAT;
+}
+
+bool op_changes_standby_row(const Tm__Op *op)
+{
+	return op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
+	       strcmp(op->change_directory->key, STANDBY_ROW_KEY) == 0;
+}
+
+static struct op_format directory_change_format(const Tm__Op *op)
+{
+	if (op_changes_standby_row(op))
+		return NEEDS(FEATURE_STANDBY);
+	return NEEDS_IF(op->change_directory->row != NULL, FEATURE_DOMAINS);
+}
+
 static enum evaluated unknown_op(struct evaluation *e)
 {
 	return evaluated(e, TM__OUTCOME__CANNOT, "Unknown operation");
@@ -90,7 +122,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 #define ADDS ((struct op_step){ .kind = STEP_ADDS_MESSAGES })
 #define NAMES(box, uids, rights) ((struct op_step){ STEP_NAMES_MESSAGES, box, uids, rights })
 
-/* X(name, access, is an import, frees space, as a step of ChangeEmails, evaluation)
+/* X(name, access, is an import, frees space, as a step of ChangeEmails, stored format, evaluation)
  *
  * The columns are expressions of `op` and `e`. A move frees space because clients delete by moving
  * to the trash. An expunge as a step needs RIGHT_DELETE because no \Deleted flag precedes it.
@@ -98,92 +130,108 @@ static enum evaluated unknown_op(struct evaluation *e)
  * The console's ops may use the reserve because an operator must sign in to free space.
  * partition_evaluate.c handles WITHDRAW before the evaluation. */
 #define OP_TABLE(X) \
-	X(PUT_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_chunk(e, op->put_chunk)) \
-	X(HEAL_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(PUT_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_put_chunk(e, op->put_chunk)) \
+	X(HEAL_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_heal_chunk(e, op->heal_chunk)) \
 	X(APPEND, OP_GUESTS, append_has_uids(op->append), false, ADDS, \
-	  evaluate_append(e, op->append)) \
+	  NEEDS_IF(op->append->receipt != NULL, FEATURE_RECEIPTS), evaluate_append(e, op->append)) \
 	X(COPY, OP_GUESTS, false, op->copy->move != 0, NAMES(op->copy->source, op->copy->uids, 0), \
-	  evaluate_copy(e, op->copy)) \
-	X(COPY_IN, OP_GUESTS, false, false, ADDS, evaluate_copy_in(e, op->copy_in)) \
-	X(BEGIN_MOVE, OP_GUESTS, false, false, NO_STEP, evaluate_begin_move(e, op->begin_move)) \
-	X(END_MOVE, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_end_move(e, op->end_move)) \
+	  NO_FORMAT, evaluate_copy(e, op->copy)) \
+	X(COPY_IN, OP_GUESTS, false, false, ADDS, NO_FORMAT, evaluate_copy_in(e, op->copy_in)) \
+	X(BEGIN_MOVE, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_begin_move(e, op->begin_move)) \
+	X(END_MOVE, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
+	  evaluate_end_move(e, op->end_move)) \
 	X(STORE_FLAGS, OP_GUESTS, op->store_flags->modseq != 0, \
 	  store_sets_deleted(op->store_flags), \
 	  NAMES(op->store_flags->mailbox, op->store_flags->uids, store_rights(op->store_flags)), \
-	  evaluate_store_flags(e, op->store_flags)) \
-	X(STORE_NOTES, OP_GUESTS, false, false, NO_STEP, evaluate_store_notes(e, op->store_notes)) \
+	  NO_FORMAT, evaluate_store_flags(e, op->store_flags)) \
+	X(STORE_NOTES, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_store_notes(e, op->store_notes)) \
 	X(EXPUNGE, OP_GUESTS, op->expunge->imported, true, \
-	  NAMES(op->expunge->mailbox, op->expunge->uids, RIGHT_DELETE), \
+	  NAMES(op->expunge->mailbox, op->expunge->uids, RIGHT_DELETE), NO_FORMAT, \
 	  evaluate_expunge(e, op->expunge)) \
-	X(CLAIM_RECENT, OP_GUESTS, false, false, NO_STEP, \
+	X(CLAIM_RECENT, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_claim_recent(e, op->claim_recent)) \
 	X(CHANGE_EMAILS, OP_GUESTS, false, emails_free_space(op->change_emails), NO_STEP, \
-	  evaluate_change_emails(e, op->change_emails)) \
-	X(CREATE_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, \
+	  NO_FORMAT, evaluate_change_emails(e, op->change_emails)) \
+	X(CREATE_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_create_mailbox(e, op->create_mailbox)) \
-	X(IMPORT_MAILBOX, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(IMPORT_MAILBOX, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_import_mailbox(e, op->import_mailbox)) \
-	X(DELETE_MAILBOX, OP_GUESTS, false, true, NO_STEP, \
+	X(DELETE_MAILBOX, OP_GUESTS, false, true, NO_STEP, NO_FORMAT, \
 	  evaluate_delete_mailbox(e, op->delete_mailbox)) \
-	X(RENAME_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, \
+	X(RENAME_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_rename_mailbox(e, op->rename_mailbox)) \
-	X(CHANGE_MAILBOX, OP_GUESTS, false, op->change_mailbox->destroy, NO_STEP, \
+	X(CHANGE_MAILBOX, OP_GUESTS, false, op->change_mailbox->destroy, NO_STEP, NO_FORMAT, \
 	  evaluate_change_mailbox(e, op->change_mailbox)) \
 	X(CHANGE_MAILBOXES, OP_GUESTS, false, only_deletes_mailboxes(op->change_mailboxes), \
-	  NO_STEP, evaluate_change_mailboxes(e, op->change_mailboxes)) \
+	  NO_STEP, NO_FORMAT, evaluate_change_mailboxes(e, op->change_mailboxes)) \
 	X(SUBSCRIBE, OP_OWNER_ONLY, false, !op->subscribe->on && !op->subscribe->decline, NO_STEP, \
-	  evaluate_subscribe(e, op->subscribe)) \
-	X(SET_METADATA, OP_GUESTS, false, false, NO_STEP, \
+	  NO_FORMAT, evaluate_subscribe(e, op->subscribe)) \
+	X(SET_METADATA, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_set_metadata(e, op->set_metadata)) \
-	X(SET_RIGHTS, OP_GUESTS, false, false, NO_STEP, evaluate_set_rights(e, op->set_rights)) \
-	X(NOTE_SHARE, OP_GUESTS, false, false, NO_STEP, evaluate_note_share(e, op->note_share)) \
-	X(FORGET_GUEST, OP_OWNER_ONLY, false, true, NO_STEP, \
+	X(SET_RIGHTS, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_set_rights(e, op->set_rights)) \
+	X(NOTE_SHARE, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_note_share(e, op->note_share)) \
+	X(FORGET_GUEST, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
 	  evaluate_forget_guest(e, op->forget_guest)) \
 	X(CREATE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES), \
 	  evaluate_create_account(e, op->create_account)) \
 	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, account_change_frees_space(op->change_account), \
-	  NO_STEP, evaluate_change_account(e, op->change_account)) \
+	  NO_STEP, account_change_format(op), evaluate_change_account(e, op->change_account)) \
 	X(RESTORE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES), \
 	  evaluate_restore_account(e, op->restore_account)) \
 	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
-	  evaluate_change_names(e, op->change_names)) \
+	  NO_FORMAT, evaluate_change_names(e, op->change_names)) \
 	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, !op->change_factor->by_operator, NO_STEP, \
-	  evaluate_change_factor(e, op->change_factor)) \
-	X(CHANGE_PAUSE, OP_OWNER_ONLY, false, op->change_pause->pause_shares, NO_STEP, \
+	  NO_FORMAT, evaluate_change_factor(e, op->change_factor)) \
+	X(CHANGE_PAUSE, OP_OWNER_ONLY, false, op->change_pause->pause_shares, NO_STEP, NO_FORMAT, \
 	  evaluate_change_pause(e, op->change_pause)) \
-	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, \
+	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
 	  evaluate_end_session(e, op->end_session)) \
-	X(PUT_NAME, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_name(e, op->put_name)) \
-	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
-	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
-	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, evaluate_follow_account(e)) \
-	X(NOTE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(PUT_NAME, OP_OWNER_ONLY, false, false, NO_STEP, NEEDS(FEATURE_DOMAINS), \
+	  evaluate_put_name(e, op->put_name)) \
+	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
+	  evaluate_delete_account(e)) \
+	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_settle_account(e)) \
+	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, evaluate_follow_account(e)) \
+	X(NOTE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_note_account(e, op->note_account)) \
-	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_set_quota(e, op->set_quota)) \
+	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
+	  evaluate_set_quota(e, op->set_quota)) \
 	X(COUNT_RECIPIENTS, OP_OWNER_ONLY, false, op->count_recipients->reset, NO_STEP, \
+	  NEEDS_IF(op->count_recipients->domain[0] != '\0', FEATURE_DOMAINS), \
 	  evaluate_count_recipients(e, op->count_recipients)) \
-	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_note_history(e, op->note_history)) \
-	X(NOTE_RECEIPT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(NOTE_RECEIPT, OP_OWNER_ONLY, false, false, NO_STEP, NEEDS(FEATURE_RECEIPTS), \
 	  evaluate_note_receipt(e, op->note_receipt)) \
-	X(NOTE_AUDIT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_note_audit(e, op->note_audit)) \
+	X(NOTE_AUDIT, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
+	  evaluate_note_audit(e, op->note_audit)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
-	  evaluate_keep_deleted(e, op->keep_deleted)) \
+	  NO_FORMAT, evaluate_keep_deleted(e, op->keep_deleted)) \
 	X(CHANGE_PUSH, OP_OWNER_ONLY, false, op->change_push->n_destroy > 0, NO_STEP, \
-	  evaluate_change_push(e, op->change_push)) \
+	  NEEDS(FEATURE_DOMAINS), evaluate_change_push(e, op->change_push)) \
 	X(CHANGE_DIRECTORY, OP_OWNER_ONLY, false, op->change_directory->row == NULL, NO_STEP, \
-	  evaluate_change_directory(e, op->change_directory)) \
+	  directory_change_format(op), evaluate_change_directory(e, op->change_directory)) \
 	X(CHANGE_DOMAIN, OP_OWNER_ONLY, false, domain_change_frees_space(op->change_domain), \
-	  NO_STEP, evaluate_change_domain(e, op->change_domain)) \
+	  NO_STEP, \
+	  NEEDS_IF(op->change_domain->action == TM__CHANGE_DOMAIN__ACTION__ADD, FEATURE_DOMAINS), \
+	  evaluate_change_domain(e, op->change_domain)) \
 	X(RESERVE_MEMBER, OP_OWNER_ONLY, false, op->reserve_member->share == NULL, NO_STEP, \
-	  evaluate_reserve_member(e, op->reserve_member)) \
-	X(CONFIRM_MEMBER, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  NO_FORMAT, evaluate_reserve_member(e, op->reserve_member)) \
+	X(CONFIRM_MEMBER, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
 	  evaluate_confirm_member(e, op->confirm_member)) \
-	X(APPLY_DOMAIN, OP_OWNER_ONLY, false, true, NO_STEP, \
+	X(APPLY_DOMAIN, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \
 	  evaluate_apply_domain(e, op->apply_domain)) \
-	X(WITHDRAW, OP_OWNER_ONLY, false, true, NO_STEP, unknown_op(e)) \
-	X(_NOT_SET, OP_OWNER_ONLY, false, false, NO_STEP, unknown_op(e))
+	X(WITHDRAW, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, unknown_op(e)) \
+	X(_NOT_SET, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, unknown_op(e))
 
 /* Returns one column of the op's row. The switch has no default, so a missing row is an error. */
 #define RETURN_COLUMN(COLUMN) \
@@ -196,8 +244,10 @@ static enum evaluated unknown_op(struct evaluation *e)
 #define ACCESS(name, access, ...) case TM__OP__WHAT_##name: return access;
 #define IMPORT(name, access, import, ...) case TM__OP__WHAT_##name: return import;
 #define FREES(name, access, import, frees, ...) case TM__OP__WHAT_##name: return frees;
-#define STEP(name, access, import, frees, step, call) case TM__OP__WHAT_##name: return step;
-#define CALL(name, access, import, frees, step, call) case TM__OP__WHAT_##name: return call;
+#define STEP(name, access, import, frees, step, ...) case TM__OP__WHAT_##name: return step;
+#define FORMAT(name, access, import, frees, step, format, call) \
+	case TM__OP__WHAT_##name: return format;
+#define CALL(name, access, import, frees, step, format, call) case TM__OP__WHAT_##name: return call;
 /* clang-format on */
 
 /* NOLINTBEGIN(bugprone-branch-clone): rows repeat the values of a column. */
@@ -221,20 +271,13 @@ struct op_step op_as_step(const Tm__Op *op)
 	RETURN_COLUMN(STEP);
 }
 
+struct op_format op_format_of(const Tm__Op *op)
+{
+	RETURN_COLUMN(FORMAT);
+}
+
 enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op)
 {
 	RETURN_COLUMN(CALL);
 }
 /* NOLINTEND(bugprone-branch-clone) */
-
-bool op_writes_directory(const Tm__Op *op)
-{
-	return op->what_case == TM__OP__WHAT_PUT_NAME ||
-	       op->what_case == TM__OP__WHAT_CHANGE_PUSH ||
-	       (op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
-		op->change_directory->row != NULL) ||
-	       (op->what_case == TM__OP__WHAT_COUNT_RECIPIENTS &&
-		op->count_recipients->domain[0] != '\0') ||
-	       (op->what_case == TM__OP__WHAT_CHANGE_DOMAIN &&
-		op->change_domain->action == TM__CHANGE_DOMAIN__ACTION__ADD);
-}

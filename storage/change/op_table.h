@@ -22,15 +22,23 @@ struct op_step {
 	unsigned rights;
 };
 
+/* What the op may store that earlier releases would misread. A standalone node locks them out
+ * before it evaluates the op. */
+struct op_format {
+	enum feature feature; /* 0: there is nothing */
+	bool is_optional;     /* the op proceeds even if they cannot be locked out */
+};
+
 enum op_access op_access_of(const Tm__Op *op);
 /* Returns whether the op carries UIDs or mod-sequences of another server. */
 bool op_is_import(const Tm__Op *op);
 /* Returns whether the op deletes data or prepares a deletion. Such an op may use the reserve of a
  * full disk (storage/kv/room.h). */
 bool op_frees_space(const Tm__Op *op);
-/* Returns whether the op can write the first row of a directory (directory.h). */
-bool op_writes_directory(const Tm__Op *op);
+/* Returns true for the only op that a stopped site accepts (SB7). */
+bool op_changes_standby_row(const Tm__Op *op);
 struct op_step op_as_step(const Tm__Op *op);
+struct op_format op_format_of(const Tm__Op *op);
 /* Calls the function that evaluates `op`, which is e->op or one of its steps. */
 enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op);
 
