@@ -114,6 +114,7 @@ static void open_scrubber(struct node *n)
 		.truncate_log = ask_for_truncation,
 		.data = n,
 		.stopped_partitions = &n->stopped,
+		.protocol = &n->protocol,
 	});
 }
 

@@ -43,7 +43,7 @@ struct sweeper {
 
 	/* The thread's. */
 	uint64_t next_tick_ms;
-	bool is_sweeping, has_recorded_format;
+	bool is_sweeping;
 	struct unchanged open_bytes, has_pinned, has_backlog;
 	uint64_t offered_bytes; /* the settled landing files at the last attempt */
 
@@ -81,16 +81,6 @@ static bool is_format_known(void *sweeper)
 
 	return s->had_compressed_files ||
 	       protocol_has(atomic_load(s->o.protocol), FEATURE_COMPRESSED_BODIES);
-}
-
-/* A node without large mail never writes a compressed file, but its next start must also know that
- * it may partition the indexes of its tables. */
-static void record_format(struct sweeper *s, uint64_t now_ms)
-{
-	static_assert(FEATURE_PARTITIONED_TABLES == FEATURE_COMPRESSED_BODIES, "one lock for both");
-	if (s->o.db->has_whole_indexes && !s->has_recorded_format &&
-	    now_ms >= s->next_conversion_ms)
-		s->has_recorded_format = refuse_older_releases(s) == OK;
 }
 
 /* ---- landing files ---- */
@@ -278,8 +268,6 @@ static uint64_t take_steps(void *sweeper)
 	bool may_compress = bulk_compresses(db->bulk) && db->bulk_hold == NULL && !has_copy &&
 			    !atomic_load(&s->is_erasing);
 
-	if (may_compress)
-		record_format(s, now_ms);
 	if (is_tick && may_compress)
 		tend_landing_files(s, now_ms);
 	if ((is_tick || s->is_sweeping) && (!has_copy || room_is_scarce(db->room)))

@@ -78,6 +78,17 @@ void scrub_verify_own_files(struct scrubber *s)
 	}
 }
 
+void scrub_record_table_format(struct scrubber *s)
+{
+	const enum feature format = FEATURE_PARTITIONED_TABLES;
+	struct buf why = { 0 };
+
+	if (s->o.db->has_whole_indexes && !protocol_has(s->min_protocol, format) &&
+	    s->o.protocol != NULL && protocol_has(atomic_load(s->o.protocol), format))
+		(void)identity_refuse_older(s->dir, format, &why);
+	buf_free(&why);
+}
+
 /* The operator may have put another data directory in the place of this one. */
 static bool holds_directory(const struct scrubber *s)
 {

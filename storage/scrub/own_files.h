@@ -1,5 +1,6 @@
 /* own_files.h: the scrubber's care for the files `node`, `marks` and `boots`. Only the running
- * process can write them again from memory, so it checks them every minute.
+ * process can write them again from memory, so it checks them every minute. It then also
+ * brings the minimum protocol in `node` up to date for the format of the tables.
  *
  * Thread: any. */
 #ifndef STORAGE_SCRUB_OWN_FILES_H

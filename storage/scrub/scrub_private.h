@@ -152,6 +152,9 @@ int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obst
 
 /* Reports their damage as SCRUB_IDENTITY, and sets the time of the next call. */
 void scrub_verify_own_files(struct scrubber *s);
+/* Records in `node` that the cluster is finalized, so that the next start partitions the indexes of
+ * its tables. After a failure, the next call tries again. */
+void scrub_record_table_format(struct scrubber *s);
 /* Returns OK, ERR_EXISTS if the directory is no longer this process's, or the error of a write. */
 int scrub_repair_own_files(struct scrubber *s);
 

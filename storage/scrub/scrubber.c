@@ -217,8 +217,12 @@ static void take_scrub_news(struct scrubber *s)
 		if (requested || s->attempts[area].has_new_damage)
 			s->attempts[area] = (struct repair_attempts){ 0 };
 	pthread_mutex_unlock(&s->lock);
-	if (requested || clock_boot_ms() >= s->next_own_files_ms)
+	bool are_files_due = clock_boot_ms() >= s->next_own_files_ms;
+
+	if (requested || are_files_due)
 		scrub_verify_own_files(s);
+	if (are_files_due)
+		scrub_record_table_format(s);
 	if (requested) {
 		/* The pass reads only rows, and must see all that was stored or healed before. */
 		(void)flusher_flush_now(s->o.db->flusher, false);

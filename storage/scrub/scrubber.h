@@ -49,6 +49,7 @@ struct scrubber_options {
 	void (*truncate_log)(void *data, partition_id p);
 	void *data;
 	const _Atomic unsigned *stopped_partitions; /* for the report */
+	const _Atomic unsigned *protocol; /* for which the cluster is finalized; may be NULL */
 };
 
 /* Reads the file DIR/scrub. The caller owns the result, and everything in `o` outlives it.

@@ -4,6 +4,7 @@ import os
 import random
 import re
 import threading
+from pathlib import Path
 
 import pytest
 
@@ -53,6 +54,14 @@ def test_each_node_has_other_damaged_messages(make_cluster):
                    for line in cluster.log(n).splitlines()
                    if "rebuilding the message store" in line or "store rebuilt" in line)
     assert [begins for _, begins in times] == [True, False] * 3  # one node at a time
+
+
+@pytest.mark.slow
+def test_a_node_without_large_mail_records_the_format_of_its_tables(make_cluster) -> None:
+    cluster = make_cluster(partitions=4)
+    cluster.restart(1)  # Only an existing store may have to suit an earlier release.
+    node = Path(cluster.data(1), "node")
+    wait_until(lambda: re.search(r"^protocol \d\d", node.read_text(), re.M), 600, 0.5)
 
 
 class Writer(threading.Thread):
