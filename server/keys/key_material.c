@@ -219,10 +219,15 @@ const char *certificate_row_parse(const char *certificates, const char *key, str
 	return mistake;
 }
 
+static const char *parse_row(const Tm__CertificateRow *row, struct tls_bundle *ret)
+{
+	return tls_bundle_parse(span_str(row->pem), span_str(row->pem), ret);
+}
+
 const char *certificate_row_doubt(const Tm__CertificateRow *row)
 {
 	struct tls_bundle b;
-	const char *doubt = tls_bundle_parse(span_str(row->pem), span_str(row->pem), &b);
+	const char *doubt = parse_row(row, &b);
 
 	if (doubt == NULL)
 		doubt = tls_doubt_about(b.leaf, b.chain);
@@ -231,14 +236,17 @@ const char *certificate_row_doubt(const Tm__CertificateRow *row)
 }
 
 bool certificate_row_hides_other_type(const Tm__CertificateRow *used,
-				      const Tm__CertificateRow *other)
+				      const Tm__CertificateRow *const *others, size_t count)
 {
-	struct tls_bundle a, b = { 0 };
-	bool hides = tls_bundle_parse(span_str(used->pem), span_str(used->pem), &a) == NULL &&
-		     tls_bundle_parse(span_str(other->pem), span_str(other->pem), &b) == NULL &&
-		     tls_hides_other_type(a.leaf, b.leaf);
+	struct tls_bundle a = { 0 };
+	bool is_parsed = count > 0 && parse_row(used, &a) == NULL, hides = false;
 
+	for (size_t i = 0; is_parsed && !hides && i < count; i++) {
+		struct tls_bundle b;
+
+		hides = parse_row(others[i], &b) == NULL && tls_hides_other_type(a.leaf, b.leaf);
+		tls_bundle_free(&b);
+	}
 	tls_bundle_free(&a);
-	tls_bundle_free(&b);
 	return hides;
 }

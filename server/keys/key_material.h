@@ -19,9 +19,10 @@ bool dkim_fits_domain(const char *domain);
  * mistake. It checks neither who owns the names nor who has issued the certificate. */
 const char *certificate_row_parse(const char *certificates, const char *key, struct arena *a,
 				  Tm__CertificateRow *ret);
-/* These apply tls_doubt_about() and tls_hides_other_type() to rows. */
+/* Applies tls_doubt_about() to a row. */
 const char *certificate_row_doubt(const Tm__CertificateRow *row);
+/* Returns true if tls_hides_other_type() holds for any of the others. */
 bool certificate_row_hides_other_type(const Tm__CertificateRow *used,
-				      const Tm__CertificateRow *other);
+				      const Tm__CertificateRow *const *others, size_t count);
 
 #endif

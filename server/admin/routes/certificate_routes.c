@@ -50,18 +50,20 @@ static Tm__Outcome list_certificates(struct key_request *q)
  * warning. */
 static bool supersedes_other_type(struct key_request *q, const Tm__CertificateRow *c)
 {
+	const Tm__CertificateRow *earlier[CUSTOMER_MAX_NAMES];
+	size_t count = 0;
+
 	for (size_t i = 0; i < MIN(c->n_names, CUSTOMER_MAX_NAMES); i++) {
 		Tm__DirectoryRow *row;
 
 		if (directory_client_row(q->keys->client, domain_home(q->arena, q->domain),
 					 certificate_row_key(q->arena, q->domain, c->names[i]),
 					 q->arena, &row) != TM__OUTCOME__DONE)
-			return false;
-		if (row->certificate != NULL &&
-		    certificate_row_hides_other_type(c, row->certificate))
-			return true;
+			break;
+		if (row->certificate != NULL)
+			earlier[count++] = row->certificate;
 	}
-	return false;
+	return certificate_row_hides_other_type(c, earlier, count);
 }
 
 static json_t *upload_json(const Tm__CertificateRow *c, bool supersedes)
