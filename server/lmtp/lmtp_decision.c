@@ -1,5 +1,6 @@
 #include "server/lmtp/lmtp_decision.h"
 
+#include "server/sieve/global_script.h"
 #include "storage/base/mem.h"
 
 #include <assert.h>
@@ -8,10 +9,10 @@
 
 void lmtp_decision_place(struct buf *out, const Tm__SieveStep *s, const char *own)
 {
-	const char *file = strrchr(s->script, '/');
+	const char *file = global_script_file(s->script);
 
 	if (file != NULL)
-		buf_printf(out, "server's filter %s", file + 1);
+		buf_printf(out, "server's filter %s", file);
 	else
 		buf_printf(out, "filter \"%s\"", s->script[0] == '\0' ? own : s->script);
 	buf_printf(out, ", line %u", s->line);
@@ -65,7 +66,7 @@ static bool stores_into(const Tm__SieveStep *s, const char *mailbox)
 bool lmtp_decision_is_global(const Tm__SieveAnswer *a, const char *mailbox)
 {
 	for (size_t i = 0; i < a->n_steps; i++)
-		if (stores_into(a->steps[i], mailbox) && strchr(a->steps[i]->script, '/') != NULL)
+		if (stores_into(a->steps[i], mailbox) && script_is_global(a->steps[i]->script))
 			return true;
 	return false;
 }

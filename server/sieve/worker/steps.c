@@ -1,5 +1,6 @@
 #include "server/sieve/worker/steps.h"
 
+#include "server/sieve/global_script.h"
 #include "server/sieve/worker/run.h"
 #include "storage/base/mem.h"
 
@@ -44,18 +45,18 @@ static bool composes_mail(const char *action)
 }
 
 /* Actions run after all scripts have finished, so only the step reveals that a reply or a
- * notification comes from a global script. Names of users' scripts cannot contain a slash. */
+ * notification comes from a global script. */
 static void attribute_last_mail(const struct run *r, const Tm__SieveStep *s)
 {
 	const Tm__SieveAnswer *a = r->answer;
 
-	if (composes_mail(s->action) && a->n_mails > 0 && strchr(s->script, '/') != NULL)
+	if (composes_mail(s->action) && a->n_mails > 0 && script_is_global(s->script))
 		a->mails[a->n_mails - 1]->own = false;
 }
 
 static bool is_withheld(const struct run *r, const char *action, const char *script)
 {
-	return r->request->pauses_scripts && strchr(script, '/') == NULL &&
+	return r->request->pauses_scripts && !script_is_global(script) &&
 	       (composes_mail(action) || strcmp(action, "redirect") == 0);
 }
 
