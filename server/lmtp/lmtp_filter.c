@@ -23,13 +23,13 @@
 #include "server/lmtp/lmtp_mails.h"
 #include "server/lmtp/lmtp_notice.h"
 #include "server/lmtp/lmtp_origin.h"
+#include "server/lmtp/lmtp_pauses.h"
 #include "server/lmtp/lmtp_places.h"
 #include "server/lmtp/lmtp_receipt.h"
 #include "server/lmtp/lmtp_seen.h"
 #include "server/lmtp/lmtp_store.h"
 #include "server/sieve/account_memory.h"
 #include "storage/base/logfmt.h"
-#include "storage/base/pause.h"
 #include "storage/base/special_use.h"
 
 #include <assert.h>
@@ -358,67 +358,13 @@ static void end_forwarding(struct filter *f)
 	buf_free(&to);
 }
 
-static void report_withheld(const struct filter *f, const char *target)
-{
-	char *text = g_strconcat(target, ": sending by filters is paused", NULL);
-
-	lmtp_seen(f->o.front, f->o.report, "not-sent", text);
-	g_free(text);
-}
-
-static bool is_for_other_account(const struct filter *f, const Tm__SieveStore *s)
-{
-	const struct lmtp_place *p = lmtp_places_get(f->places, s->mailbox);
-
-	return p != NULL && p->account != NULL && p->name != NULL;
-}
-
-/* A global script's copy in another account does not replace the recipient's. */
-static void ensure_own_copy(struct filter *f)
-{
-	Tm__SieveAnswer *a = f->answer;
-
-	f->must_keep = true;
-	for (size_t i = 0; i < a->n_stores; i++)
-		if (!is_for_other_account(f, a->stores[i]))
-			return;
-	if (a->n_stores > 0)
-		lmtp_decision_add_keep(a, f->o.folder == NULL ? "INBOX" : f->o.folder);
-}
-
-/* Reports what a pause has prevented. The message of a paused redirect is kept instead, and so is
- * one that the user's script files into another account (PA5). */
-static void apply_pauses(struct filter *f)
-{
-	bool needs_copy = false;
-
-	for (size_t i = 0; i < f->answer->n_withheld; i++) {
-		const Tm__SieveMail *m = f->answer->withheld[i];
-
-		report_withheld(f, m->recipients[0]);
-		needs_copy = needs_copy || m->redirected;
-	}
-	for (size_t i = f->answer->n_stores; (f->o.paused & PAUSE_FILTERS) != 0 && i-- > 0;) {
-		const Tm__SieveStore *s = f->answer->stores[i];
-
-		if (!is_for_other_account(f, s) || lmtp_decision_is_global(f->answer, s->mailbox))
-			continue;
-		report_withheld(f, s->mailbox);
-		lmtp_decision_withhold(f->answer, i);
-		needs_copy = true;
-	}
-	if (needs_copy)
-		ensure_own_copy(f);
-	if ((f->o.paused & PAUSE_FORWARDING) != 0 && f->o.own->forwarding.count > 0)
-		lmtp_seen(f->o.front, f->o.report, "not-forwarded", "the forwarding is paused");
-}
-
 static void store_all(struct filter *f)
 {
 	const Tm__SieveAnswer *a = f->answer;
 
 	if (a != NULL) {
-		apply_pauses(f);
+		if (lmtp_pauses_amend_answer(&f->o, f->places, f->answer))
+			f->must_keep = true;
 		log_result(f);
 		decide(f);
 		end_forwarding(f);
@@ -757,14 +703,14 @@ static void run(struct filter *f)
 		all[q.n_scripts++] = &own;
 	for (size_t i = 0; i < after; i++)
 		all[q.n_scripts++] = c->global->at[before + i];
-	if (f->o.own->away != NULL && (f->o.paused & PAUSE_VACATION) == 0) {
+	if (f->o.own->away != NULL) {
 		away.text =
 			(ProtobufCBinaryData){ strlen(f->o.own->away), (uint8_t *)f->o.own->away };
 		q.away = &away;
 	}
 	q.forward_to = (char **)(uintptr_t)f->o.own->forwarding.to;
-	q.n_forward_to = (f->o.paused & PAUSE_FORWARDING) != 0 ? 0 : f->o.own->forwarding.count;
-	q.pauses_scripts = (f->o.paused & PAUSE_FILTERS) != 0;
+	q.n_forward_to = f->o.own->forwarding.count;
+	lmtp_pauses_restrict_request(f->o.paused, &q);
 	q.sender = c->sender;
 	q.client_name = c->client_name;
 	q.client_address = c->client_address;
