@@ -1,50 +1,16 @@
 /* What the log costs, and which entries exceed its budget. */
-#include "tests/unit/storage_fixture.h"
+#include "tests/unit/log_node.h"
 #include "tests/unit/storage_records.h"
 
 #include "storage/base/limits.h"
 #include "storage/log/log_budget.h"
 #include "storage/log/log_hold.h"
 #include "storage/log/log_sizes.h"
-#include "storage/log/marks.h"
 
 enum { PARTITIONS = 3, VERSION = 7 };
 enum { IN_ROW = 20000, IN_FILE = MESSAGE_CHUNK_BYTES }; /* bytes of a chunk */
 
 static const struct log_cost plenty = { UINT64_MAX, LOG_BUDGET_ROW_BYTES, LOG_BUDGET_ENTRIES };
-
-struct node {
-	struct fixture_dir dir;
-	struct bulk *bulk;
-	struct kv *kv;
-	struct marks *marks;
-	struct log *log;
-};
-
-static void node_open(struct node *n)
-{
-	char path[128];
-
-	n->bulk = bulk_make(&n->dir);
-	(void)snprintf(path, sizeof(path), "%s/marks", n->dir.path);
-	n->kv = kv_make(&n->dir, true);
-	ck_assert_int_eq(marks_open(path, PARTITIONS, &n->marks), OK);
-	ck_assert_int_eq(log_open(n->kv, n->marks, n->bulk, PARTITIONS, &n->log), OK);
-}
-
-static void node_close(struct node *n)
-{
-	log_close(&n->log);
-	marks_close(&n->marks);
-	kv_close(&n->kv);
-	bulk_close(&n->bulk);
-}
-
-static void ignore_result(struct log_write *w, void *receiver)
-{
-	(void)w;
-	(void)receiver;
-}
 
 static void write_now(struct node *n, struct log_write w)
 {
@@ -111,7 +77,7 @@ START_TEST(the_largest_partitions_lose_their_oldest_entries)
 
 	few_entries.entries = 12;
 	few_rows.row_bytes = small_disk.disk_bytes = 12 * IN_ROW + IN_ROW / 2;
-	node_open(&n);
+	node_open(&n, PARTITIONS);
 	append_chunks(&n, 0, 2, IN_ROW);
 	append_chunks(&n, 1, 20, IN_ROW);
 	append_chunks(&n, 2, 6, IN_ROW);
@@ -121,7 +87,7 @@ START_TEST(the_largest_partitions_lose_their_oldest_entries)
 		assert_excess(&n, few_rows, (uint64_t[]){ 0, 15, 1 });
 		assert_excess(&n, small_disk, (uint64_t[]){ 0, 15, 1 });
 		node_close(&n);
-		node_open(&n);
+		node_open(&n, PARTITIONS);
 	}
 	truncate_to(&n, 1, 16);
 	ck_assert_uint_eq(bounds_of(&n, 1).base.version, VERSION);
@@ -140,7 +106,7 @@ START_TEST(one_chunk_costs_its_whole_file)
 	struct node n = { .dir = dir_make() };
 	struct log_cost bounds = plenty;
 
-	node_open(&n);
+	node_open(&n, PARTITIONS);
 	append_chunks(&n, 2, 1, IN_ROW);
 	for (uint32_t file = 1; file <= 3; file++) {
 		append_chunks(&n, 0, 1, IN_FILE);
@@ -155,7 +121,7 @@ START_TEST(one_chunk_costs_its_whole_file)
 		bounds.disk_bytes = UINT64_C(5) * IN_FILE; /* the last file always fits */
 		assert_excess(&n, bounds, (uint64_t[]){ 2, 0, 0 });
 		node_close(&n);
-		node_open(&n);
+		node_open(&n, PARTITIONS);
 	}
 	truncate_to(&n, 0, 2);
 	ck_assert_uint_eq(disk_bytes(&n) / IN_FILE, 10);
@@ -171,7 +137,7 @@ START_TEST(a_hold_is_measured_by_itself)
 	struct log_pos from[PARTITIONS] = { [1] = { { 10 }, VERSION } };
 	struct log_cost bounds = plenty;
 
-	node_open(&n);
+	node_open(&n, PARTITIONS);
 	log_hold_set(log_hold_of(n.log), from);
 	append_chunks(&n, 1, 15, IN_ROW);
 	bounds.disk_bytes = 1; /* LOG_HOLD_MIN_BYTES applies */

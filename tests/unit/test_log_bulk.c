@@ -1,46 +1,12 @@
 /* The chunks of bodies that a log keeps in bulk/: its entries are the same bytes as without, after
  * a restart and after any failure of the disk that passes. */
-#include "tests/unit/storage_fixture.h"
+#include "tests/unit/log_node.h"
 #include "tests/unit/storage_records.h"
 
 #include "storage/base/crash_point.h"
 #include "storage/base/limits.h"
-#include "storage/log/marks.h"
 
-enum { ENTRIES = 6, SMALL = 3 /* the seq of one without a chunk */ };
-
-struct node {
-	struct fixture_dir dir;
-	struct bulk *bulk;
-	struct kv *kv;
-	struct marks *marks;
-	struct log *log;
-};
-
-static void node_open(struct node *n)
-{
-	char path[128];
-
-	n->bulk = bulk_make(&n->dir);
-	snprintf(path, sizeof(path), "%s/marks", n->dir.path);
-	n->kv = kv_make(&n->dir, true);
-	ck_assert_int_eq(marks_open(path, 2, &n->marks), OK);
-	ck_assert_int_eq(log_open(n->kv, n->marks, n->bulk, 2, &n->log), OK);
-}
-
-static void node_close(struct node *n)
-{
-	log_close(&n->log);
-	marks_close(&n->marks);
-	kv_close(&n->kv);
-	bulk_close(&n->bulk);
-}
-
-static void nothing(struct log_write *w, void *receiver)
-{
-	(void)w;
-	(void)receiver;
-}
+enum { PARTITIONS = 2, ENTRIES = 6, SMALL = 3 /* the seq of one without a chunk */ };
 
 static void entries_make(struct log_entry *ret[static ENTRIES])
 {
@@ -98,10 +64,10 @@ START_TEST(entries_are_the_same)
 {
 	struct node n = { .dir = dir_make() };
 	struct log_entry *entries[ENTRIES];
-	struct log_write w = { .done = nothing, .entries = entries, .count = ENTRIES };
+	struct log_write w = { .done = ignore_result, .entries = entries, .count = ENTRIES };
 
 	entries_make(entries);
-	node_open(&n);
+	node_open(&n, PARTITIONS);
 	log_submit(n.log, &w);
 	ck_assert_int_eq(log_step(n.log), OK);
 	for (size_t i = 0; i < ENTRIES; i++)
@@ -111,15 +77,19 @@ START_TEST(entries_are_the_same)
 	ck_assert_uint_eq(settled(&n), 0); /* the log refers to it */
 	node_close(&n);
 
-	node_open(&n);
+	node_open(&n, PARTITIONS);
 	check(&n, entries, 0);
 	ck_assert_uint_eq(settled(&n), 0);
-	w = (struct log_write){ .done = nothing, .truncate = true, .truncate_to = { { 4 }, 1 } };
+	w = (struct log_write){ .done = ignore_result,
+				.truncate = true,
+				.truncate_to = { { 4 }, 1 } };
 	log_submit(n.log, &w);
 	ck_assert_int_eq(log_step(n.log), OK);
 	check(&n, entries, 4);
 	ck_assert_uint_eq(settled(&n), 0);
-	w = (struct log_write){ .done = nothing, .truncate = true, .truncate_to = { { 6 }, 1 } };
+	w = (struct log_write){ .done = ignore_result,
+				.truncate = true,
+				.truncate_to = { { 6 }, 1 } };
 	log_submit(n.log, &w);
 	ck_assert_int_eq(log_step(n.log), OK);
 	ck_assert_uint_eq(settled(&n), 1);
@@ -139,9 +109,11 @@ START_TEST(a_full_disk_passes)
 	entries_make(entries);
 	for (uint64_t nth = 1; fired; nth++) {
 		struct node n = { .dir = dir_make() };
-		struct log_write w = { .done = nothing, .entries = entries, .count = ENTRIES };
+		struct log_write w = { .done = ignore_result,
+				       .entries = entries,
+				       .count = ENTRIES };
 
-		node_open(&n);
+		node_open(&n, PARTITIONS);
 		log_submit(n.log, &w);
 		fault_fail_nth(nth, ERR_NO_SPACE);
 		int rc = log_step(n.log);
@@ -152,7 +124,7 @@ START_TEST(a_full_disk_passes)
 		ck_assert_int_eq(rc, OK);
 		ck_assert_int_eq(w.result, OK);
 		node_close(&n);
-		node_open(&n);
+		node_open(&n, PARTITIONS);
 		check(&n, entries, 0);
 		node_close(&n);
 		dir_remove(&n.dir);
