@@ -43,9 +43,9 @@ def test_released_verbs_options_and_abbreviations_remain():
 
 
 @pytest.mark.parametrize("names, without_arguments, unknown_option", [
-    ("account alias check cluster domain mta node offsite stop", 1, 1),
+    ("account alias check cluster domain mta node offsite", 1, 1),
     ("bench export import restore sieve trace undelete verify", 1, 2),
-    ("cold token", 2, 2), ("run status", None, 1), ("backup scrub", None, 2)])
+    ("cold token", 2, 2), ("run status stop", None, 1), ("backup scrub", None, 2)])
 def test_released_exit_codes_of_wrong_calls(names, without_arguments, unknown_option):
     for command in map(load, names.split()):
         verb = command.verbs[-1].name.split()

@@ -16,6 +16,7 @@ INSECURE = Option("--insecure", "", "Do not verify TLS certificates.")
 IMAP_DEFAULT = "127.0.0.1:143"
 IMAP_SERVER = Option("--server", "HOST:PORT", """The IMAP address of the running node (default:
                      127.0.0.1:143).""", default=IMAP_DEFAULT)
+TRIAL_DIRECTORY = "tidemark-data"  # of ops/run
 BACKUP_DIRECTORY = "/var/backups/tidemark"
 BACKUPS = Option("--from", "DIR", """The directory that ops/backup wrote (default:
                  /var/backups/tidemark).""", default=BACKUP_DIRECTORY, dest="source")

@@ -13,6 +13,7 @@ from typing import NoReturn, Optional
 
 from tidemark import certificates, programs
 from tidemark.admin import Admin
+from tidemark.cli.common import TRIAL_DIRECTORY
 from tidemark.cli.parser import Given
 from tidemark.cluster import console
 from tidemark.cluster.cold_trial import cold_section, configure_cold
@@ -31,7 +32,7 @@ MTA_SERVICES = ("sasl", "lookup", "policy")
 
 @dataclass
 class Said:
-    data: str = "tidemark-data"
+    data: str = TRIAL_DIRECTORY
     ports: dict[str, int] = field(default_factory=lambda: dict(zip(SERVICES, (1143, 1993, 1024,
                                                                               1080))))
     managesieve: int = 0  # 0: where it is free

@@ -16,7 +16,8 @@ STOP_SECONDS = 60
 def main(given: Given) -> int:
     data = os.path.realpath(given.data)
     if not os.path.isdir(data):
-        raise Trouble("there is no directory %s" % given.data)
+        advice = "; go to where you ran `ops/run`, or pass --data DIR" * (not given.passed)
+        raise Trouble("there is no directory %s%s" % (given.data, advice))
     process = Process(os.path.join(data, "tidemarkd.pid"), os.path.join(data, "tidemarkd.yaml"))
     known = read(process.pid_file)
     if not known:

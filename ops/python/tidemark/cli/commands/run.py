@@ -13,7 +13,7 @@ COMMAND = Command(
           To use an existing tidemarkd binary, set the environment variable TIDEMARKD to its
           path.""", (),
           (Option("--detach", "", """Return as soon as the server is ready. To stop the server
-                  later, run `ops/stop --data DIR`."""),
+                  later, run `ops/stop` with the same --data, if any."""),
            Option("--data", "DIR", """The directory for the mail, the configuration and the
                   log. The default is ./tidemark-data."""),
            Option("--imap", "PORT", "The IMAP port. The default is 1143.", options.port),
