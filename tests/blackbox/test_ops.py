@@ -1,10 +1,8 @@
 """The scripts in ops/, as a newcomer uses them: start, again, stop, accounts, clear refusals. The
 checkout, the data and the current directory have names that a careless script stumbles over."""
-import contextlib
 import imaplib
 import json
 import os
-import pty
 import re
 import shutil
 import socket
@@ -15,6 +13,7 @@ import pytest
 from lib.consolec import Console
 from lib.ports import free_ports
 from lib.server import ROOT, binary
+from lib.terminals import in_terminal
 from tidemark.cluster import cluster
 
 pytestmark = pytest.mark.tidemark_only
@@ -113,19 +112,6 @@ def test_jmap_can_be_tried_out(node):
     r = subprocess.run(["curl", "-sf", "-u", "demo:demo", said["jmap"] + "/.well-known/jmap"],
                        stdout=subprocess.PIPE, check=True)
     assert json.loads(r.stdout)["username"] == "demo"
-
-
-def in_terminal(*command):
-    """(what a terminal shows, exit code)"""
-    pid, fd = pty.fork()
-    if pid == 0:
-        os.execvpe(command[0], command, dict(os.environ, TIDEMARKD=binary(), TERM="xterm"))
-    shown = b""
-    with contextlib.suppress(OSError):  # that is how a terminal ends
-        while True:
-            shown += os.read(fd, 65536)
-    os.close(fd)
-    return shown.decode(), os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 
 @pytest.mark.slow
@@ -326,6 +312,18 @@ def test_wrong_calls_are_one_line(tmp_path):
                                     "bench", "verify"])
 def test_every_script_has_help(script):
     assert "usage: ops/" + script in ops(script, "--help")
+
+
+@pytest.mark.parametrize("program, targets", [("/given/tidemarkd", "bench"),
+                                              ("", "bench tidemarkd")])
+def test_a_benchmark_builds_the_server_only_if_none_is_given(tmp_path, program, targets):
+    (tmp_path / "ops").mkdir()
+    shutil.copy("ops/bench", tmp_path / "ops")
+    (tmp_path / "ops" / "lib.sh").write_text(
+        '. "%s/ops/lib.sh"; need_programs() { echo "$*"; exit; }' % ROOT)
+    done = subprocess.run([tmp_path / "ops" / "bench", "cost"], capture_output=True, text=True,
+                          env=dict(os.environ, TIDEMARKD=program, BENCH=""), timeout=120)
+    assert done.stdout == targets + "\n"
 
 
 def test_clusters_that_start_together_download_etcd_once(tmp_path):

@@ -10,8 +10,9 @@ from tidemark.account_names import name_key
 from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part
 from tidemark.alias_list import Alias, read_aliases
 from tidemark.cli.parser import Given
-from tidemark.list_rules import rules_of
-from tidemark.messages import command_of, counted, print_json, say
+from tidemark.list_rules import import_summary, rules_of
+from tidemark.messages import command_of, counted, say
+from tidemark.output import print_result
 
 AT_ONCE = 8
 PREVIEWS = {"added": "be added", "changed": "be changed", "skipped": "be skipped",
@@ -157,5 +158,6 @@ def import_aliases(admin: Admin, path: str, given: Given, existing: list[Json],
         say("%s; use --update to apply the targets from the list" % counted(
             count["different"], "alias already existed and keeps its other targets",
             "aliases already existed and keep their other targets"))
-    print_json({**count, "dry_run": True} if given.dry_run else count)
+    print_result({**count, "dry_run": True} if given.dry_run else count,
+                 import_summary("Aliases", count, given.dry_run))
     return 1 if count["failed"] else 0

@@ -1,7 +1,6 @@
 """aliases.py: the verbs of ops/alias."""
 from __future__ import annotations
 
-import sys
 import urllib.parse
 from typing import Callable, Optional
 
@@ -9,7 +8,8 @@ from tidemark.admin import Admin, Json, local_or_given, path_part
 from tidemark.alias_import import import_aliases
 from tidemark.cli.parser import Given
 from tidemark.domain.hosted import warn_unless_hosted
-from tidemark.messages import Usage, counted, print_json, say
+from tidemark.messages import Usage, counted, say
+from tidemark.output import print_result
 from tidemark.terminal import Terminal, clean
 
 PAGE_SIZE = 500
@@ -23,12 +23,11 @@ def warnings_of(alias: Json) -> list[str]:
     return warnings
 
 
-def show_table(aliases: list[Json], footer: list[str]) -> None:
-    terminal = Terminal(sys.stdout)
+def table_lines(terminal: Terminal, aliases: list[Json], footer: list[str]) -> list[str]:
     rows = [[clean(alias["name"]) if i == 0 else "", clean(target)] for alias in aliases
             for i, target in enumerate(alias["targets"] + [
                 one + " (deleted)" for one in alias["deleted_targets"]])]
-    terminal.show([*(terminal.table(["alias", "targets"], rows) if rows else []), *footer])
+    return [*(terminal.table(["alias", "targets"], rows) if rows else []), *footer]
 
 
 def all_aliases(admin: Admin, query: dict[str, str]) -> list[Json]:
@@ -56,7 +55,8 @@ def targets_of(given: Given) -> list[str]:
 def report_change(alias: Json, done: str) -> None:
     for warning in warnings_of(alias):
         say("warning: " + warning)
-    print_json({"name": alias["name"], "done": done})
+    print_result({"name": alias["name"], "done": done},
+                 "Mail for %s now goes to: %s" % (alias["name"], ", ".join(alias["targets"])))
 
 
 def add(admin: Admin, given: Given) -> None:
@@ -71,23 +71,18 @@ def set_targets(admin: Admin, given: Given) -> None:
 
 def delete(admin: Admin, given: Given) -> None:
     admin.text("DELETE", page_of(given))
-    print_json({"name": given.name, "done": "deleted"})
+    print_result({"name": given.name, "done": "deleted"}, "Deleted the alias %s." % given.name)
 
 
 def show(admin: Admin, given: Given) -> None:
-    alias = admin.get(page_of(given))
-    if given.json or not sys.stdout.isatty():
-        print_json(alias)
-    else:
-        show_table([alias], warnings_of(alias))
+    print_result(admin.get(page_of(given)),
+                 lambda terminal, alias: table_lines(terminal, [alias], warnings_of(alias)))
 
 
 def list_aliases(admin: Admin, given: Given) -> None:
     aliases = all_aliases(admin, given.only("domain", "search"))
-    if given.json or not sys.stdout.isatty():
-        print_json({"aliases": aliases})
-    else:
-        show_table(aliases, ["", counted(len(aliases), "alias", "aliases")])
+    print_result({"aliases": aliases}, lambda terminal, _: table_lines(
+        terminal, aliases, ["", counted(len(aliases), "alias", "aliases")]))
 
 
 def import_file(admin: Admin, given: Given) -> int:

@@ -10,6 +10,7 @@ import sys
 from tidemark import programs
 from tidemark.cli.parser import Given
 from tidemark.messages import Trouble
+from tidemark.output import print_result
 
 
 def main(given: Given) -> int:
@@ -38,5 +39,8 @@ def main(given: Given) -> int:
     sys.stderr.buffer.flush()
     numbers = {name.replace(" ", "_"): int(count)
                for count, name in re.findall(r"(\d+) ([a-z ]+)", totals.decode())}
-    print(json.dumps({"consistent": numbers["findings"] == 0, **numbers, "partitions": partitions}))
-    return 0 if numbers["findings"] == 0 else 1
+    is_consistent = numbers["findings"] == 0
+    print_result(json.dumps({"consistent": is_consistent, **numbers, "partitions": partitions}),
+                 "The data is %s (%s)." % ("consistent" if is_consistent else "NOT consistent",
+                                           totals.decode()))
+    return 0 if is_consistent else 1

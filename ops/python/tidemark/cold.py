@@ -12,7 +12,8 @@ from tidemark.backup.words import size_text, time_text
 from tidemark.cli.parser import Given
 from tidemark.cold_losses import show_affected
 from tidemark.cold_safety import show_safety
-from tidemark.messages import Trouble, counted, print_json, say, silenced
+from tidemark.messages import Trouble, counted, say, silenced
+from tidemark.output import REPORTED, print_result
 from tidemark.terminal import clean
 
 POLL_SECONDS = 0.2
@@ -202,5 +203,5 @@ def run(options: Given) -> int:
     with silenced(options.json):
         is_fine = (show_check(report, admin, options) if options.verb == "check"
                    else show_status(report, admin))
-    print_json(report)
+    print_result(report, REPORTED)
     return 0 if is_fine else NOT_ALL_READABLE

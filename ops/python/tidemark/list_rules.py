@@ -216,3 +216,9 @@ def has_other_addresses(rows: list[Row], at: int, names: list[int]) -> bool:
         return any(name_key(row.cell(name).strip()) in (address, address.partition("@")[0])
                    for name in names)
     return 2 * len(found) >= len(rows) and not all(map(repeats_name, found))
+
+
+def import_summary(what: str, count: dict[str, int], is_dry_run: bool) -> str:
+    """Returns a sentence such as "Accounts: 2 added, 0 failed."."""
+    return "%s: %s.%s" % (what, ", ".join("%d %s" % (n, outcome) for outcome, n in count.items()),
+                          " This was a dry run, so nothing was changed." * is_dry_run)

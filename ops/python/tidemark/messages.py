@@ -63,7 +63,8 @@ def counted(count: int, one: str, many: str) -> str:
 
 
 def print_json(said: dict[str, Any]) -> None:
-    """The last line on stdout: programs rely on it."""
+    """Prints the last line on stdout, on which programs rely. Call it only for --json, and
+    otherwise use output.py."""
     print(clean_json(json.dumps(said, separators=(",", ":"), ensure_ascii=False)), flush=True)
 
 

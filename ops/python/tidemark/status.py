@@ -19,6 +19,7 @@ from tidemark.figures import Figures, figures_of_all
 from tidemark.health_advice import Commands
 from tidemark.node_reports import Json, ask_all, health_of, known_to, sharing_with_anyone
 from tidemark.options import Display
+from tidemark.output import REPORTED, print_result, wants_text
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
@@ -153,7 +154,7 @@ def write_page(display: Display, look: Look) -> None:
 
 
 def main(display: Display, source: Source) -> int:
-    in_terminal = sys.stdout.isatty() and not display.quiet
+    in_terminal = wants_text()
     if display.watch:
         if not in_terminal:
             raise messages.Trouble("--watch needs a terminal")
@@ -166,6 +167,5 @@ def main(display: Display, source: Source) -> int:
     has_problem = not look.status["healthy"]
     if not display.quiet:
         has_problem |= show(Terminal(sys.stdout if in_terminal else sys.stderr), look)
-    if not in_terminal:
-        print(json.dumps(look.status, separators=(",", ":")))
+    print_result(json.dumps(look.status, separators=(",", ":")), REPORTED)
     return WRONG if has_problem and not display.quiet else 0

@@ -4,7 +4,6 @@ import hashlib
 import os
 import re
 import secrets
-import sys
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator
@@ -15,6 +14,7 @@ from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part, usual
 from tidemark.cli.parser import Given
 from tidemark.configuration import DATA
 from tidemark.messages import Trouble, Usage, print_json, read_secret_line, say
+from tidemark.output import print_sentence, wants_text
 from tidemark.terminal import clean, time_text
 from tidemark.waiting import take_lock
 
@@ -198,7 +198,10 @@ def add_token(stores: Stores, given: Given) -> None:
     if given.json:
         print_json({"name": given.name, "rights": given.rights, **added})
     elif added["token"]:
+        print_sentence("Created the token %s. It is shown only this once:" % given.name)
         print(added["token"])
+    else:
+        print_sentence("Added the token %s." % given.name)
 
 
 def origin_and_use(token: Json) -> str:
@@ -215,7 +218,9 @@ def list_tokens(stores: Stores, given: Given) -> None:
     tokens = stores.tokens(given.domain)
     if given.json:
         print_json({"tokens": tokens})
-    elif sys.stdout.isatty():
+    elif wants_text():
+        if not tokens:
+            print_sentence("There are no tokens.")
         for token in tokens:
             print("%-20s %-24s %s" % (token["name"], token["rights"], origin_and_use(token)))
     else:  # Scripts rely on two columns.
@@ -227,6 +232,8 @@ def delete_token(stores: Stores, given: Given) -> None:
     stores.remove(given.name)
     if given.json:
         print_json({"name": given.name, "done": "deleted"})
+    else:
+        print_sentence("Deleted the token %s." % given.name)
 
 
 def call(verb: Callable[[Stores, Given], None], given: Given) -> None:

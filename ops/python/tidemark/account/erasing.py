@@ -6,7 +6,8 @@ from typing import Any
 
 from tidemark.admin import Admin, Refused
 from tidemark.backup.abandoned import find_abandoned, warn_of_abandoned
-from tidemark.messages import Trouble, print_json, say
+from tidemark.messages import Trouble, say
+from tidemark.output import REPORTED, print_result
 
 FIRST_POLL_SECONDS = 0.2
 LAST_POLL_SECONDS = 10.0
@@ -74,5 +75,6 @@ def erase(admin: Admin, page: str, name: str, earlier: bool) -> None:
     if abandoned is None or len(progress["nodes"]) > 1 or "standby" in progress:
         say("backups of replaced or reinstalled nodes never expire; to find all of them, run "
             "`ops/status` as root on each machine")
-    print_json({"name": name, "done": "erased", "nodes": [n["node"] for n in progress["nodes"]],
-                **({"abandoned_backups": [s.path for s in abandoned]} if abandoned else {})})
+    print_result({"name": name, "done": "erased", "nodes": [n["node"] for n in progress["nodes"]],
+                  **({"abandoned_backups": [s.path for s in abandoned]} if abandoned else {})},
+                 REPORTED)

@@ -16,8 +16,9 @@ from tidemark.migrate import names
 from tidemark.account.user_list import Access, Line, read_users
 from tidemark.account_names import name_key
 from tidemark.admin import Admin, NoAnswer, Refused, path_part
-from tidemark.list_rules import rules_of
+from tidemark.list_rules import import_summary, rules_of
 from tidemark.messages import Usage, counted, say
+from tidemark.output import print_result
 
 AT_ONCE = 8
 NAMES_TOLD = 10
@@ -144,7 +145,8 @@ def bring_all(admin: Admin, said: Given) -> int:
         existing = {name_key(a["name"]) for a in admin.get("/accounts")["accounts"]}
         for line in lines:
             count[preview(line, name_key(line.name) in existing, said.update)] += 1
-        print(json.dumps({**count, "dry_run": True}))
+        print_result(json.dumps({**count, "dry_run": True}),
+                     import_summary("Accounts", count, True))
         return 1 if faults else 0
     new = ""
     closed = closed_accounts(admin) if said.update else set()
@@ -164,5 +166,5 @@ def bring_all(admin: Admin, said: Given) -> int:
     advise_disabled(admin, lines)
     if new:
         advise_names(admin, new)
-    print(json.dumps(count))
+    print_result(json.dumps(count), import_summary("Accounts", count, False))
     return 1 if count["failed"] else 0

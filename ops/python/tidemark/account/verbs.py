@@ -6,13 +6,15 @@ import urllib.parse
 from typing import Any, Callable, List, Optional
 
 from tidemark import sending
-from tidemark.account import busy, erasing, importing, security, show, table, user_list
+from tidemark.account import (busy, erasing, importing, security, setting_text, show, table,
+                              user_list)
 from tidemark.account_names import normal_name
-from tidemark.admin import local_or_given, path_part
+from tidemark.admin import Json, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain.hosted import warn_unless_hosted
-from tidemark.messages import Usage, print_json, read_secret, warn_secret_shown
-from tidemark.terminal import Terminal, clean_json
+from tidemark.messages import Trouble, Usage, agrees, print_json, read_secret, warn_secret_shown
+from tidemark.output import Text, is_interactive, print_result
+from tidemark.terminal import Terminal, clean
 
 QUOTA = ("storage", "messages", "mailboxes")
 RATES = ("commands", "traffic")
@@ -23,27 +25,38 @@ class Account:
 
     def __init__(self, said: Given) -> None:
         self.said, self.admin = said, local_or_given(said.admin, said.token)
-        self.page = "/accounts/" + path_part(getattr(said, "name", ""))
+        self.name: str = getattr(said, "name", "")
+        self.page = "/accounts/" + path_part(self.name)
 
     # ---- what a verb prints, or None ----
 
-    def ask(self, method: str, page: str, body: Any = None) -> None:
-        """What the server answers is for programs."""
-        answer = self.admin.text(method, page, body).removesuffix("\n")
-        if answer:
-            print(clean_json(answer))
+    def ask(self, method: str, page: str, text: Text, body: Any = None) -> None:
+        """A script gets the server's response unchanged."""
+        print_result(self.admin.text(method, page, body), text)
 
-    def change(self, method: str, page: str, body: Any, done: str) -> None:
+    def show_setting(self, page: str, sentence: Callable[[str, Json], str]) -> None:
+        self.ask("GET", page, lambda _, setting: [clean(sentence(self.name, setting))])
+
+    def change(self, method: str, page: str, body: Any, sentence: str,
+               done: str = "changed") -> None:
         self.admin.text(method, page, body)
-        print_json({"name": self.said.name, "done": done})
+        print_result({"name": self.name, "done": done}, sentence)
 
-    def for_people(self, page: str, lines: Callable[[Terminal, Any], list[str]]) -> None:
-        """Or, with --json, as the server says it."""
-        if self.said.json:
-            self.ask("GET", page)
-            return
-        shown = Terminal(sys.stdout)
-        shown.show(lines(shown, self.admin.get(page)))
+    def change_list(self, key: str, page: str, sentence: Callable[[str, List[str]], str]) -> None:
+        """Without words, a script empties the list, as released. A terminal shows it."""
+        words = self.words()
+        if self.said.clear and words:
+            raise Usage("--clear cannot be combined with " + key)
+        if words or self.said.clear or not is_interactive():
+            self.change("PUT", page, {key: words}, sentence(self.name, words))
+        else:
+            self.show_field(key, [], sentence)
+
+    def show_field(self, key: str, default: Any, sentence: Callable[[str, Any], str]) -> None:
+        account = self.admin.get(self.page)
+        value = account.get(key, default)
+        print_result({"name": account["name"], key: value},
+                     lambda *_: [clean(sentence(account["name"], value))])
 
     # ---- verbs ----
 
@@ -68,14 +81,14 @@ class Account:
         for key, names in ("quota", QUOTA), ("limits", RATES):
             if given := self.said.only(*names):
                 body[key] = given
-        self.change("POST", "/accounts", body, "added")
+        self.change("POST", "/accounts", body, "Created the account %s." % self.name, "added")
         warn_unless_hosted(self.admin, self.said.name)
 
     def import_list(self) -> int:
         return importing.bring_all(self.admin, self.said)
 
     def passwd(self) -> None:
-        self.change("PUT", self.page, self.secret(), "changed")
+        self.change("PUT", self.page, self.secret(), "Changed the password of %s." % self.name)
 
     def report(self, answer: Any, lines: List[str]) -> None:
         if self.said.json:
@@ -121,11 +134,13 @@ class Account:
         if self.said.scope and action != "new":
             raise Usage("--scope needs --new")
         if action == "new":
-            self.ask("POST", page, {"name": self.said.new, **self.said.only("scope")})
+            self.ask("POST", page, setting_text.new_app_password_lines,
+                     {"name": self.said.new, **self.said.only("scope")})
         elif action == "revoke":
-            self.ask("DELETE", page + "/" + path_part(self.said.revoke))
+            self.ask("DELETE", page + "/" + path_part(self.said.revoke),
+                     "Revoked the application password %s." % self.said.revoke)
         else:
-            self.ask("GET", page)
+            self.ask("GET", page, setting_text.app_password_lines)
 
     def rename(self) -> None:
         old = self.said.name
@@ -133,61 +148,70 @@ class Account:
         if self.said.release and normal_name(old) != new:
             self.admin.text("DELETE", "/former-names/" + path_part(old))
         warn_unless_hosted(self.admin, new)
-        print_json({"name": new, "from": old, "done": "renamed"})
+        print_result({"name": new, "from": old, "done": "renamed"},
+                     "Renamed the account %s to %s." % (old, new))
 
     def release(self) -> None:
-        self.change("DELETE", "/former-names/" + path_part(self.said.name), None, "released")
+        self.change("DELETE", "/former-names/" + path_part(self.name), None,
+                    "Released the name %s." % self.name, "released")
 
     def delete(self) -> None:
-        self.change("DELETE", self.page, None, "deleted")
+        if is_interactive() and not self.said.yes and not agrees(
+                setting_text.deletion_question(self.admin.get(self.page + "/quota"))):
+            raise Trouble("nothing was deleted")
+        self.change("DELETE", self.page, None, "Deleted the account %s." % self.name, "deleted")
 
     def erase(self) -> None:
         erasing.erase(self.admin, self.page, self.said.name, self.said.earlier)
 
     def kick(self) -> None:
-        self.change("POST", self.page + "/kick", {}, "kicked")
+        self.change("POST", self.page + "/kick", {}, "Ended all sessions of %s." % self.name,
+                    "kicked")
 
     def groups(self) -> None:
-        self.change("PUT", self.page + "/groups", {"groups": self.words()}, "changed")
+        self.change_list("groups", self.page + "/groups", setting_text.groups)
 
     def role(self) -> None:
         if self.said.role:
-            self.change("PUT", self.page + "/role", {"role": self.said.role}, "changed")
+            self.change("PUT", self.page + "/role", {"role": self.said.role},
+                        setting_text.role(self.name, self.said.role))
         else:
-            account = self.admin.get(self.page)
-            print_json({"name": account["name"], "role": account.get("role", "user")})
+            self.show_field("role", "user", setting_text.role)
 
     def second_factor(self) -> None:
         if self.said.remove:
-            self.change("DELETE", self.page + "/second-factor", None, "changed")
+            self.change("DELETE", self.page + "/second-factor", None,
+                        setting_text.second_factor(self.name, None))
         else:
-            account = self.admin.get(self.page)
-            print_json({"name": account["name"], "second_factor": account.get("second_factor")})
+            self.show_field("second_factor", None, setting_text.second_factor)
 
     def block(self) -> None:
         pause = {"pause_forwarding": True} if self.said.pause_forwarding else {}
         self.change("PUT", self.page + "/access",
-                    {"blocked": self.said.why or user_list.BLOCKED, **pause}, "blocked")
+                    {"blocked": self.said.why or user_list.BLOCKED, **pause},
+                    "Blocked all logins to %s." % self.name, "blocked")
 
     def unblock(self) -> None:
-        self.change("PUT", self.page + "/access", {"blocked": None}, "unblocked")
+        self.change("PUT", self.page + "/access", {"blocked": None},
+                    "Unblocked the account %s." % self.name, "unblocked")
 
     def networks(self) -> None:
-        self.change("PUT", self.page + "/access", {"networks": self.words()}, "changed")
+        self.change_list("networks", self.page + "/access", setting_text.networks)
 
     def scope(self) -> None:
         if self.said.scope:
-            self.change("PUT", self.page + "/access", {"scope": self.said.scope}, "changed")
+            self.change("PUT", self.page + "/access", {"scope": self.said.scope},
+                        setting_text.scope(self.name, self.said.scope))
         else:
-            account = self.admin.get(self.page)
-            print_json({"name": account["name"], "scope": account.get("scope", "all")})
+            self.show_field("scope", "all", setting_text.scope)
 
     def addresses(self) -> None:
         page, words = self.page + "/addresses", self.words()
         if words:
-            self.change("PUT", page, {"addresses": [] if words == ["none"] else words}, "changed")
+            body = {"addresses": [] if words == ["none"] else words}
+            self.change("PUT", page, body, setting_text.addresses(self.name, body))
         else:
-            self.ask("GET", page)
+            self.show_setting(page, setting_text.addresses)
 
     def forward(self) -> None:
         page, to = self.page + "/forwarding", self.words()
@@ -195,12 +219,13 @@ class Account:
             raise Usage("--off cannot be combined with an address")
         if self.said.no_copy and not to:
             raise Usage("--no-copy needs an address")
+        body = {"to": to, "keep_copy": not self.said.no_copy}
         if self.said.off:
-            self.change("DELETE", page, None, "changed")
+            self.change("DELETE", page, None, setting_text.forwarding(self.name, body))
         elif to:
-            self.change("PUT", page, {"to": to, "keep_copy": not self.said.no_copy}, "changed")
+            self.change("PUT", page, body, setting_text.forwarding(self.name, body))
         else:
-            self.ask("GET", page)
+            self.show_setting(page, setting_text.forwarding)
 
     def vacation(self) -> None:
         page, said = self.page + "/vacation", self.said
@@ -211,71 +236,73 @@ class Account:
         if said.first_day and said.last_day and said.last_day <= said.first_day:
             raise Usage("the last day is before the first day")
         if said.off:
-            self.change("PUT", page, {"isEnabled": False}, "changed")
+            self.change("PUT", page, {"isEnabled": False},
+                        "Turned off the vacation reply of %s." % self.name)
         elif said.message:
             self.change("PUT", page, {"isEnabled": True, "subject": said.subject,
                                       "textBody": said.message, "htmlBody": None,
                                       "fromDate": said.first_day, "toDate": said.last_day},
-                        "changed")
+                        "Set the vacation reply of %s." % self.name)
         else:
-            self.ask("GET", page)
+            self.ask("GET", page, setting_text.vacation_lines)
 
     def names(self) -> None:
         page, style = self.page + "/names", self.said.style
         if style is None:
-            self.ask("GET", page)
+            self.show_setting(page, setting_text.names)
         else:
-            self.change("PUT", page, {"names": None if style == "default" else style}, "changed")
+            self.change("PUT", page, {"names": None if style == "default" else style},
+                        "Changed the style of the mailbox names of %s." % self.name)
 
     def keep_deleted(self) -> None:
         page, days = self.page + "/keep-deleted", self.said.days
         if days is None:
-            self.ask("GET", page)
+            self.show_setting(page, setting_text.keep_deleted)
         else:
-            self.change("PUT", page, {"days": None if days == "default" else days}, "changed")
+            self.change("PUT", page, {"days": None if days == "default" else days},
+                        "Changed how long %s keeps deleted messages." % self.name)
 
     def quota(self) -> None:
         page, limits = self.page + "/quota", self.said.only(*QUOTA)
         if self.said.clear and limits:
             raise Usage("--clear cannot be combined with new limits")
         if self.said.clear:
-            self.ask("DELETE", page)
+            self.ask("DELETE", page, setting_text.quota_lines)
         elif limits:
-            self.ask("PUT", page, limits)
+            self.ask("PUT", page, setting_text.quota_lines, limits)
         else:
-            self.ask("GET", page)
+            self.ask("GET", page, setting_text.quota_lines)
 
     def limits(self) -> None:
         if limits := self.said.only(*RATES):
-            self.ask("PUT", self.page + "/limits", limits)
+            self.ask("PUT", self.page + "/limits", setting_text.limits_lines, limits)
         else:
-            self.ask("GET", self.page + "/limits")
+            self.ask("GET", self.page + "/limits", setting_text.limits_lines)
 
     def sending_limits(self) -> None:
         sending.apply_changes(self.admin, self.page + "/sending", self.said)
-        self.said.json = self.said.json or not sys.stdout.isatty()
-        self.for_people(self.page + "/sending", sending.lines)
+        self.ask("GET", self.page + "/sending", sending.lines)
 
     def show(self) -> None:
-        self.for_people(self.page, show.lines)
+        """A script gets the text too, unless it passes --json."""
+        if self.said.json:
+            self.ask("GET", self.page, show.lines)
+        else:
+            terminal = Terminal(sys.stdout)
+            terminal.show(show.lines(terminal, self.admin.get(self.page)))
 
     def list(self) -> None:
-        self.said.json = self.said.json or not sys.stdout.isatty()
         filters = self.said.only("domain", "search", "limit", "after")
         if self.said.with_role:
             filters["with_role"] = "true"
         if self.said.by_alias:
             filters["by_alias"] = "true"
         query = urllib.parse.urlencode(filters, errors="surrogateescape")
-        self.for_people("/accounts?" + query if query else "/accounts", table.lines)
+        self.ask("GET", "/accounts?" + query if query else "/accounts", table.lines)
 
     def busy(self) -> None:
-        accounts = busy.look(self.admin)
-        if self.said.json or not sys.stdout.isatty():
-            print_json({"accounts": accounts})
-        else:
-            shown = Terminal(sys.stdout)
-            shown.show(busy.lines(shown, accounts))
+        print_result({"accounts": busy.look(self.admin)},
+                     lambda terminal, result: busy.lines(terminal, result["accounts"]))
 
 
 def call(verb: Callable[[Account], Optional[int]], given: Given) -> Optional[int]:

@@ -18,7 +18,8 @@ from tidemark.backup.vault import Share, Vault, sync_directory
 from tidemark.backup.words import PLACE, time_text
 from tidemark.health_advice import CHECKS, Commands
 from tidemark.machine import Machine, data_says, read, write_for_server
-from tidemark.messages import Trouble, command_of, print_json, say
+from tidemark.messages import Trouble, command_of, say
+from tidemark.output import REPORTED, print_result
 from tidemark.terminal import clean
 
 DIRECTORIES_FILE = "backup-directories"  # in the data directory; one on each line, the newest last
@@ -178,5 +179,5 @@ def forget(vault: Vault, admin: Admin, name: str, is_forced: bool) -> int:
         shutil.rmtree(share.path)
     sync_directory(vault.path)
     say("deleted %s; off-site copies are not affected" % share.path)
-    print_json({"share": name, "removed": count})
+    print_result({"share": name, "removed": count}, REPORTED)
     return 0

@@ -17,6 +17,7 @@ from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin
 from tidemark.migrate.usage import Usage
 from tidemark.messages import Trouble, command_of, complain, say
+from tidemark.output import REPORTED, print_result
 from tidemark.progress import Progress
 from tidemark.terminal import clean
 
@@ -62,10 +63,10 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
             % (clean(t.expiry.doubt), command_of("cold")))
     if not t.audit.is_complete():
         report_losses(t, keep)
-    print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new,
-                      "removed": t.expiry.removed, "share": t.share.name,
-                      "damaged": t.audit.damaged, "complete": t.audit.is_complete(),
-                      "missing": t.audit.missing}), flush=True)
+    print_result(json.dumps({"time": t.run.time, "bytes": total, "new": t.new,
+                             "removed": t.expiry.removed, "share": t.share.name,
+                             "damaged": t.audit.damaged, "complete": t.audit.is_complete(),
+                             "missing": t.audit.missing}), REPORTED)
     if not t.audit.is_complete():
         return 1
     cold_stores.check_retention(cold_stores.stores_of_server(admin), keep)
@@ -121,7 +122,7 @@ def check(vault: Vault) -> int:
     if has_cold_mail(vault):
         say("the backups do not contain the message bodies that are in the object store; verify "
             "those with `tidemark cold check --read`")
-    print(json.dumps({"runs": count, "bytes": size, "problems": len(problems)}))
+    print_result(json.dumps({"runs": count, "bytes": size, "problems": len(problems)}), REPORTED)
     return 1 if problems else 0
 
 

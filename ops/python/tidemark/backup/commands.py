@@ -11,6 +11,7 @@ from tidemark.migrate.usage import Usage
 from tidemark.migrate.mail import Result
 from tidemark.imap import Lost, Refused
 from tidemark.messages import Trouble, complain, say
+from tidemark.output import REPORTED, print_result
 
 Run = Callable[[Given], int]
 
@@ -23,8 +24,8 @@ def tell(results: list[Result], more: dict[str, object] | None = None) -> int:
     total = {key: sum(int(getattr(r, key)) for r in results)
              for key in ("folders", "added", "changed", "bytes")}
     failed = [r.account for r in results if r.problems]
-    print(json.dumps({"accounts": len(results), **total, "problems": failed,
-                      **(more or {})}))
+    print_result(json.dumps({"accounts": len(results), **total, "problems": failed,
+                             **(more or {})}), REPORTED)
     return 1 if failed else 0
 
 

@@ -32,6 +32,7 @@ from tidemark.backup.vault import BODY_FILES, Damaged, Run, Share, Vaults
 from tidemark.backup.words import size_text, time_text
 from tidemark.machine import data_says
 from tidemark.messages import Trouble, command_of, say
+from tidemark.output import REPORTED, print_result
 from tidemark.progress import Progress
 
 USER = "tidemark"  # the server's, where it is installed
@@ -369,8 +370,9 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
     if missing:
         say("the restore lacks %s. If another backup has them, start the server and run `%s "
             "ACCOUNT --heal`" % (lack_text(missing), command_of("restore")))
-    print(json.dumps({"time": max(reached), "data": path, "bytes": size,
-                      "nodes": sum(not part.is_substitute for part in parts),
-                      "problems": problems, "missing": missing, "missing_packs": packs.missing,
-                      "packs_verified": packs.is_complete()}))
+    print_result(json.dumps({
+        "time": max(reached), "data": path, "bytes": size,
+        "nodes": sum(not part.is_substitute for part in parts), "problems": problems,
+        "missing": missing, "missing_packs": packs.missing,
+        "packs_verified": packs.is_complete()}), REPORTED)
     return 1 if problems else 0

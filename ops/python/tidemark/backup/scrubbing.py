@@ -13,8 +13,9 @@ from tidemark.backup.intact import find_backups
 from tidemark.backup.vault import Vault
 from tidemark.backup.words import counted, size_text, time_text
 from tidemark.cli.parser import Given
-from tidemark.messages import Trouble, print_json, say, silenced
+from tidemark.messages import Trouble, say, silenced
 from tidemark.migrate.admin import Admin
+from tidemark.output import REPORTED, print_result
 
 POLL_SECONDS = 0.2
 PROGRESS_SECONDS = 10
@@ -190,5 +191,5 @@ def run(options: Given) -> int:
     report = (scrub_now if options.now else fetch_report)(admin, options.node)
     with silenced(options.json):
         code = show_report(admin, report, options)
-    print_json(report)
+    print_result(report, REPORTED)
     return code

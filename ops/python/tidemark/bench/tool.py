@@ -5,7 +5,10 @@ import subprocess
 import sys
 import time
 
+from tidemark.output import print_result
 from tidemark.programs import ROOT
+
+from .result_text import result_lines
 
 BENCH = os.environ.get("BENCH", os.path.join(ROOT, "build", "release", "bench"))
 OUT = os.environ.get("BENCH_OUT", os.path.join(ROOT, "build", "bench"))  # of ops/bench, as the next
@@ -48,7 +51,7 @@ def measure(mode, args, limit=3600, stderr=None):
 
 
 class Results:
-    """Lines of JSON in a file and on stdout."""
+    """Lines of JSON in a file and on stdout. A terminal gets them as text."""
 
     def __init__(self, path):
         os.makedirs(os.path.dirname(os.path.abspath(path)), exist_ok=True)
@@ -60,7 +63,7 @@ class Results:
         text = json.dumps(line)
         with open(self.path, "a") as f:
             f.write(text + "\n")
-        print(text, flush=True)
+        print_result(text, result_lines)
         if not line.get("ok", True):
             self.failed += 1
 

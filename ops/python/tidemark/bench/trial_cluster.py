@@ -1,9 +1,13 @@
 """trial_cluster.py: ops/bench MODE --cluster DIR [--kill-at S]: a run on a cluster of ops/cluster,
-in which the node that leads the partition can be killed."""
+in which the node that leads the partition can be killed. For a terminal or --json, ops/bench also
+passes a run without --cluster through here."""
 import json
 import os
 import shlex
 
+from tidemark.output import print_result
+
+from .result_text import result_lines
 from .servers import cluster_args
 from .tool import ROOT, Failed, measure, script
 
@@ -38,18 +42,21 @@ def load_options(o):
     return words
 
 
-def main(o):
-    if not o.cluster:
-        raise Failed("--cluster is missing")
+def measure_cluster(o):
     o.user = o.user or ["demo"]
     processes = json.loads(script("cluster", "status", "--dir", o.cluster, "--quiet"))
     args = cluster_args(processes) + load_options(o)
     if o.kill_at is None:
-        result = measure(o.verb, args)
-    elif len(processes["nodes"]) < 3:
+        return measure(o.verb, args)
+    if len(processes["nodes"]) < 3:
         raise Failed("--kill-at requires a cluster of at least three nodes")
-    else:
-        account = o.user[-1].replace("%u", "1")
-        result = measure_with_kill(o.verb, args, os.path.abspath(o.cluster), account, o.kill_at)
-    print(json.dumps(result))
+    account = o.user[-1].replace("%u", "1")
+    return measure_with_kill(o.verb, args, os.path.abspath(o.cluster), account, o.kill_at)
+
+
+def main(o):
+    if not o.cluster and (o.kill_at is not None or not o.server):
+        raise Failed("--cluster is missing" if o.server else "--server or --cluster is missing")
+    result = measure_cluster(o) if o.cluster else measure(o.verb, load_options(o), limit=None)
+    print_result(json.dumps(result), result_lines)
     return 0 if result["ok"] else 1

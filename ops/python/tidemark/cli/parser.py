@@ -8,6 +8,7 @@ from typing import Any, Iterable, Optional, TypeVar
 
 from tidemark.cli.table import Command, Option, Verb, Word, function_of
 from tidemark.messages import Usage, complain
+from tidemark.output import request_json
 
 T = TypeVar("T")
 
@@ -176,6 +177,7 @@ def run(command: Command, arguments: list[str]) -> int:
     except Usage as e:
         complain(str(e))
         return command.usage_exit if arguments else command.empty_exit
+    request_json("json" in given.passed or "quiet" in given.passed)
     function = function_of(given.row.run)
     code = function_of(command.around)(function, given) if command.around else function(given)
     return int(code or 0)

@@ -67,7 +67,8 @@ class Verb:
         return self.choices or (self.name, *self.aliases)
 
 
-JSON = Option("--json", "", "Print only JSON on stdout.", yields=True)
+JSON = Option("--json", "", "Print JSON on stdout. Without it, a terminal gets only text.",
+              yields=True)
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,8 @@ import os
 from tidemark.cluster.cluster import Cluster, find_binary
 from tidemark.cluster.said import Said
 from tidemark.machine import read, write
-from tidemark.messages import Trouble, Usage, print_json, say
+from tidemark.messages import Trouble, Usage, say
+from tidemark.output import REPORTED, print_result
 from tidemark.waiting import insist
 
 HOUR = 3600
@@ -40,7 +41,8 @@ def restart(cluster: Cluster, said: Said) -> int:
             patience = PATIENCE_SECONDS
     else:
         cluster.restart(need_node(cluster, said), 0)
-    print_json(cluster.place.processes(states=False))
+    print_result(cluster.place.processes(states=False), "Restarted %s." % (
+        "all nodes" if "--rolling" in said.flags else "node %d" % said.node))
     return 0
 
 
@@ -90,10 +92,7 @@ def add(cluster: Cluster, said: Said) -> int:
     need_etcd(cluster, said.verb)
     cluster.binary = find_binary(cluster.place.made.binary)
     node = add_node(cluster)
-    if said.json:
-        print_json({"node": node})
-    else:
-        print(node)
+    print_result({"node": node} if said.json else str(node), "Added node %d." % node)
     return 0
 
 
@@ -113,7 +112,8 @@ def drain(cluster: Cluster, said: Said) -> int:
         cluster.wish(node, "draining")
         say("node %d: moving its partitions to other nodes" % node)
         cluster.wait(HOUR, "off:%d" % node)
-    print_json(cluster.place.processes(states=False))
+    print_result(cluster.place.processes(states=False),
+                 REPORTED if "--undo" in said.flags else "Node %d holds no partitions now." % node)
     return 0
 
 
@@ -138,5 +138,5 @@ def remove(cluster: Cluster, said: Said) -> int:
         cluster.nodes.stop(node)
     write(cluster.nodes.file(node, "removed"), "", 0o600)
     cluster.wait(HOUR, "off:%d" % node)
-    print_json(cluster.place.processes(states=False))
+    print_result(cluster.place.processes(states=False), "Removed node %d." % node)
     return 0

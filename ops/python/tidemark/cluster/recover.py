@@ -8,7 +8,8 @@ from contextlib import suppress
 from tidemark.cluster.cluster import Cluster
 from tidemark.cluster.said import Said
 from tidemark.machine import write
-from tidemark.messages import Trouble, print_json, say
+from tidemark.messages import Trouble, say
+from tidemark.output import print_result
 from tidemark.recovery import rows_of
 
 
@@ -61,5 +62,5 @@ def recover(cluster: Cluster, said: Said) -> int:
     place.etcd().put_all(rows)
     accept(cluster)
     cluster.wait(120, "serving")
-    print_json(place.processes(states=False))
+    print_result(place.processes(states=False), "Rebuilt etcd; the cluster serves mail again.")
     return 0

@@ -20,7 +20,8 @@ from tidemark.cluster.cold_trial import cold_section, configure_cold
 from tidemark.cluster.configuration import PUSH, alone, new_jmap_options
 from tidemark.configuration import WITHOUT_SCRAM, Configuration, split_off
 from tidemark.first_accounts import DEMO, Account, default_accounts, put_account
-from tidemark.messages import Trouble, command_of, complain, print_json, say
+from tidemark.messages import Trouble, command_of, complain, say
+from tidemark.output import REPORTED, print_result
 from tidemark.process import Process, is_used, show_end
 from tidemark.waiting import wait_for
 
@@ -217,9 +218,9 @@ def main(given: Given) -> int:
     server.write_config()
     server.start()
     server.make_accounts()
-    print(explain(server), file=sys.stderr if given.json else sys.stdout)
-    print_json({"pid": server.process.pid(), **{s: server.at(s) for s in server.said.ports},
-                "data": server.data})
+    print(explain(server), file=sys.stderr if given.json else sys.stdout, flush=True)
+    print_result({"pid": server.process.pid(), **{s: server.at(s) for s in server.said.ports},
+                  "data": server.data}, REPORTED)
     if not said.detach:
         server.stay()
     return 0

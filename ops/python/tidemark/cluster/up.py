@@ -19,7 +19,8 @@ from tidemark.cluster.place import Made, Place, made_of
 from tidemark.cluster.said import Said
 from tidemark.first_accounts import DEMO, Account, default_accounts, put_account
 from tidemark.machine import data_says, write
-from tidemark.messages import Trouble, Usage, as_called, command_of, print_json, say
+from tidemark.messages import Trouble, Usage, as_called, command_of, say
+from tidemark.output import REPORTED, print_result
 from tidemark.process import is_used
 from tidemark.waiting import insist, take_lock
 
@@ -60,7 +61,7 @@ def run(said: Said) -> int:
     for account in said.accounts:
         make_account(cluster, account)
     explain(cluster, said.accounts[0] if said.accounts else ("NAME", ""))
-    print_json(cluster.place.processes(states=False))
+    print_result(cluster.place.processes(states=False), REPORTED)
     return 0
 
 

@@ -12,7 +12,11 @@ from tidemark.cluster.cluster import ETCD_IS_OLDER, Cluster, find_binary
 from tidemark.cluster.place import Place, made_of
 from tidemark.cluster.said import Said, said_of
 from tidemark.etcd import Silent
-from tidemark.messages import Trouble, Usage, print_json, say
+from tidemark.messages import Trouble, Usage, say
+from tidemark.output import REPORTED, print_result, print_sentence
+
+SIGNALED = {"kill": "Killed", "stop": "Stopped", "start": "Started", "pause": "Paused",
+            "resume": "Resumed"}
 
 
 def show_status(cluster: Cluster, said: Said) -> int:
@@ -25,10 +29,9 @@ def owner(cluster: Cluster, said: Said) -> int:
     found = cluster.place.any_admin().get("/cluster/owner/" + path_part(said.account))
     if not found.get("leader"):
         raise Trouble("the partition of %s has no leader" % said.account)
-    if said.json:
-        print_json({"account": said.account, "node": found["leader"]})
-    else:
-        print(found["leader"])
+    leader = found["leader"]
+    print_result({"account": said.account, "node": leader} if said.json else str(leader),
+                 "Node %d leads the partition of %s." % (leader, said.account))
     return 0
 
 
@@ -45,6 +48,8 @@ def signal_one(cluster: Cluster, said: Said) -> int:
         getattr(place.etcds, verb)(said.etcd)
     else:
         getattr(cluster.nodes, verb)(changes.need_node(cluster, said))
+    print_sentence("%s %s %d." % (SIGNALED[verb], "etcd member" if said.etcd else "node",
+                                  said.etcd or said.node))
     return 0
 
 
@@ -59,7 +64,7 @@ def start_one(cluster: Cluster, said: Said) -> None:
         cluster.wait_ready(node)
         if cluster.place.found_etcd_older(node):
             say("node %d is running, but %s" % (node, ETCD_IS_OLDER))
-    print_json(cluster.place.processes(states=False))
+    print_result(cluster.place.processes(states=False), REPORTED)
 
 
 def finalize(cluster: Cluster, said: Said) -> int:
@@ -67,9 +72,8 @@ def finalize(cluster: Cluster, said: Said) -> int:
     why = cluster.why_not("upgraded")
     if why:
         raise Trouble("cannot finalize the upgrade yet: " + why)
-    answer = cluster.place.any_admin().text("POST", "/cluster/finalize", {}).rstrip("\n")
-    if answer:
-        print(answer)
+    print_result(cluster.place.any_admin().text("POST", "/cluster/finalize", {}),
+                 "Finalized the upgrade.")
     return 0
 
 

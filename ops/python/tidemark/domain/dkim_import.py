@@ -9,7 +9,8 @@ from tidemark.account_names import ascii_domain
 from tidemark.admin import Json, path_part
 from tidemark.domain.keys import pem_blocks
 from tidemark.domain.verbs import Command
-from tidemark.messages import Trouble, Usage, print_json, say
+from tidemark.messages import Trouble, Usage, counted, say
+from tidemark.output import print_result
 
 
 class KeyFile(NamedTuple):
@@ -81,5 +82,6 @@ def run(c: Command) -> int:
         except (Trouble, OSError) as e:
             say("%s: %s" % (domain, e))
             failed.append({"domain": domain, "error": str(e)})
-    print_json({"imported": imported, "failed": failed})
+    print_result({"imported": imported, "failed": failed}, "Imported %s; %d failed." % (
+        counted(len(imported), "DKIM key", "DKIM keys"), len(failed)))
     return 1 if failed else 0

@@ -7,8 +7,9 @@ import time
 
 from tidemark.admin import Admin, Json, Refused, path_part
 from tidemark.domain.verbs import Command
-from tidemark.messages import Trouble, Usage, print_json, say
+from tidemark.messages import Trouble, Usage, say
 from tidemark.mta.dns import zone_lines
+from tidemark.output import print_result
 from tidemark.terminal import Terminal
 from tidemark.text_files import read_text
 
@@ -36,9 +37,9 @@ def dkim(c: Command) -> None:
         raise Usage("pass --rotate first, and --activate once the new record is published")
     if c.given.rotate or c.given.activate:
         step = "rotate" if c.given.rotate else "activate"
-        c.output(c.admin.ask("POST", c.page + "/dkim/" + step, {}), dkim_lines)
+        print_result(c.admin.ask("POST", c.page + "/dkim/" + step, {}), dkim_lines)
     else:
-        c.output(c.admin.get(c.page + "/dkim"), dkim_lines)
+        print_result(c.admin.get(c.page + "/dkim"), dkim_lines)
 
 
 def certificate_lines(terminal: Terminal, answer: Json) -> list[str]:
@@ -48,7 +49,7 @@ def certificate_lines(terminal: Terminal, answer: Json) -> list[str]:
 
 
 def list_certificates(c: Command) -> None:
-    c.output(c.admin.get(c.page + "/certificates"), certificate_lines)
+    print_result(c.admin.get(c.page + "/certificates"), certificate_lines)
 
 
 def pem_blocks(path: str, kind: str) -> str:
@@ -84,9 +85,9 @@ def upload_certificate(c: Command) -> None:
         answer = c.admin.ask("POST", "/domains/%s/certificates" % path_part(name), body)
         for warning in answer.get("warnings", []):
             say("warning: " + warning)
-        c.output(answer, certificate_lines)
+        print_result(answer, certificate_lines)
     elif c.given.if_hosted:
-        print_json({"done": "skipped"})
+        print_result({"done": "skipped"}, "Skipped the certificate, because no domain matches it.")
     else:
         raise Trouble("%s is not for a host name in a domain that has been added" %
                       c.given.certificate)
@@ -94,4 +95,5 @@ def upload_certificate(c: Command) -> None:
 
 def delete_certificate(c: Command) -> None:
     c.admin.text("DELETE", c.page + "/certificates/" + path_part(c.given.host.lower()))
-    print_json({"name": c.given.host, "done": "deleted"})
+    print_result({"name": c.given.host, "done": "deleted"},
+                 "Deleted the certificate of %s." % c.given.host)

@@ -11,9 +11,9 @@ from tidemark import sending
 from tidemark.admin import Json, Refused, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain import tables
-from tidemark.messages import Trouble, Usage, counted, print_json
+from tidemark.messages import Trouble, Usage, counted
+from tidemark.output import print_result
 from tidemark.progress import Progress
-from tidemark.terminal import Terminal
 
 POLL_SECONDS = 0.5
 STALL_SECONDS = 120.0  # without progress, after which the command stops waiting
@@ -26,13 +26,6 @@ class Command:
         self.name: str = getattr(given, "name", None) or ""
         self.admin = local_or_given(given.admin, given.token)
         self.page = "/domains/" + path_part(self.name)
-
-    def output(self, answer: Json, lines: Callable[[Terminal, Json], list[str]]) -> None:
-        if self.given.json or not sys.stdout.isatty():
-            print_json(answer)
-        else:
-            terminal = Terminal(sys.stdout)
-            terminal.show(lines(terminal, answer))
 
     def settings(self) -> Json:
         found = self.given.only(*SETTINGS)
@@ -68,7 +61,7 @@ class Command:
             return domain
 
     def change(self, method: str, page: str, body: Json) -> None:
-        self.output(self.wait(self.admin.ask(method, page, body)), tables.domain_lines)
+        print_result(self.wait(self.admin.ask(method, page, body)), tables.domain_lines)
 
     # ---- commands ----
 
@@ -96,11 +89,12 @@ class Command:
             if sys.stdin.readline().strip().lower() not in (domain["name"], domain["unicode_name"]):
                 raise Trouble("nothing was deleted")
         self.wait(self.admin.ask("DELETE", self.page))
-        print_json({"name": domain["name"], "done": "deleted"})
+        print_result({"name": domain["name"], "done": "deleted"},
+                     "Deleted the domain %s." % domain["name"])
 
     def list_domains(self) -> None:
         query = self.given.only("search", "limit", "after")
-        self.output(self.admin.get("/domains?" + urllib.parse.urlencode(query)), tables.list_lines)
+        print_result(self.admin.get("/domains?" + urllib.parse.urlencode(query)), tables.list_lines)
 
     def show(self) -> None:
         domain = self.admin.get(self.page)
@@ -108,18 +102,18 @@ class Command:
             domain.update(storage=usage["storage"], messages=usage["messages"])
         with contextlib.suppress(Refused):  # Older nodes lack the route.
             domain["sending"] = self.admin.get(self.page + "/sending")
-        self.output(domain, lambda terminal, shown: (tables.domain_lines(terminal, shown) +
-                                                     sending.section(terminal, shown)))
+        print_result(domain, lambda terminal, shown: (tables.domain_lines(terminal, shown) +
+                                                      sending.section(terminal, shown)))
 
     def sending_limits(self) -> None:
         sending.apply_changes(self.admin, self.page + "/sending", self.given)
-        self.output(self.admin.get(self.page + "/sending"), sending.lines)
+        print_result(self.admin.get(self.page + "/sending"), sending.lines)
 
     def usage(self) -> None:
         page = "/usage/accounts" if self.given.accounts else "/usage/domains"
         query = "?domain=" + path_part(self.name) if self.name else ""
         if not self.given.csv:
-            self.output(self.admin.get(page + query), tables.usage_lines)
+            print_result(self.admin.get(page + query), tables.usage_lines)
         elif self.given.json:
             raise Usage("specify either --csv or --json")
         else:

@@ -36,7 +36,8 @@ from tidemark.account_names import name_key, stored_name
 from tidemark.admin import AdminError
 from tidemark.imap import Lost, Refused
 from tidemark.list_rules import rules_of
-from tidemark.messages import counted, print_json, read_secret_line, say
+from tidemark.messages import counted, read_secret_line, say
+from tidemark.output import print_result
 
 
 def password_for(options: argparse.Namespace, accounts: list[Account]) -> str:
@@ -235,7 +236,8 @@ class Importing:
             say("%s: would be %s%s %s%s" % (
                 a.name, first, "compared with" if self.options.check else "copied from", a.there,
                 ", with the password in the list" * bool(a.password)))
-        print_json({"accounts": len(accounts), "created": len(missing), "dry_run": True})
+        print_result({"accounts": len(accounts), "created": len(missing), "dry_run": True},
+                     "Nothing was changed, because this is a dry run.")
 
 
 def run(options: Given) -> int:

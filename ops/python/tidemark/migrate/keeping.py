@@ -8,6 +8,7 @@ from tidemark.cli.parser import Given
 from tidemark.migrate.here import Here, main
 from tidemark.migrate.managesieve import ManageSieve
 from tidemark.messages import print_json
+from tidemark.output import print_sentence
 from tidemark.terminal import clean
 
 
@@ -28,6 +29,8 @@ def list_scripts(sieve: ManageSieve, given: Given) -> None:
     else:
         for name in scripts.texts:
             print(clean(name) + (" *" if name == scripts.active else ""))
+        if not scripts.texts:
+            print_sentence("%s has no scripts." % given.account)
 
 
 def get(sieve: ManageSieve, given: Given) -> None:
@@ -40,14 +43,18 @@ def get(sieve: ManageSieve, given: Given) -> None:
 
 def put(sieve: ManageSieve, given: Given) -> None:
     sieve.put(given.script, sys.stdin.buffer.read())
+    print_sentence("Stored the script %s." % given.script)
 
 
 def activate(sieve: ManageSieve, given: Given) -> None:
     sieve.activate(given.script)
+    print_sentence("Activated the script %s." % given.script if given.script else
+                   "%s now has no active script." % given.account)
 
 
 def delete(sieve: ManageSieve, given: Given) -> None:
     sieve.delete(given.script)
+    print_sentence("Deleted the script %s." % given.script)
 
 
 def call(verb: Callable[[ManageSieve, Given], None], given: Given) -> int:

@@ -10,6 +10,7 @@ from tidemark.migrate import names, tally
 from tidemark.migrate.mail import Result
 from tidemark import progress
 from tidemark.messages import counted
+from tidemark.output import REPORTED, print_result
 from tidemark.stopping import stop
 from tidemark.terminal import clean
 
@@ -58,7 +59,7 @@ class Progress:
 
 
 def tell(results: list[Result], has_tally: bool = False) -> None:
-    """A line for each problem and remark, and everything as one line of JSON."""
+    """A line for each problem and remark, and then the totals."""
     for r in results:
         for text in r.remarks + r.problems:
             print(clean("%s: %s" % (r.account, text)), file=sys.stderr)
@@ -80,4 +81,8 @@ def tell(results: list[Result], has_tally: bool = False) -> None:
     counts = tally.totals([r.tally for r in results]) if has_tally else {}
     if has_tally:
         print(tally.sentence(counts), file=sys.stderr)
-    print(json.dumps({"accounts": len(results), **total, "problems": failed, **counts}))
+    print_result(json.dumps({"accounts": len(results), **total, "problems": failed, **counts}),
+                 REPORTED if has_tally else "Copied %s of %s%s." % (
+                     counted(total["added"], "new message", "new messages"),
+                     counted(len(results), "account", "accounts"),
+                     "; see the problems above" * bool(failed)))

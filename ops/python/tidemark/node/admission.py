@@ -26,9 +26,10 @@ from tidemark.node import min_insync
 from tidemark.node.shared_sections import SECTIONS_FILE, offer_sections
 from tidemark.node.etcd_member import members_of
 from tidemark.machine import ADMIT_PORT, Machine, give_to, make_folder, write
-from tidemark.messages import Trouble, Usage, print_json
+from tidemark.messages import Trouble, Usage
 from tidemark.process import is_alive
 from tidemark.node.services import Services
+from tidemark.output import REPORTED, print_result
 from tidemark.waiting import wait_for
 
 STANDBY_TOKEN = re.compile(r"[^/\s]+:[0-9]+/[0-9a-f]{64}")
@@ -101,7 +102,7 @@ def listens(host: str) -> bool:
 
 def print_tokens(tokens: list[str]) -> None:
     """Also those of a command that then waits for other machines."""
-    print_json({"tokens": tokens})
+    print_result({"tokens": tokens}, REPORTED)
 
 
 class Door:

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from tidemark.messages import Trouble, say
 from tidemark.node.node import ApiNode, Said
+from tidemark.output import print_sentence
 
 DAY = 86400
 
@@ -21,4 +22,5 @@ def run(node: ApiNode, said: Said) -> int:
     node.wish(number, "draining")
     say("node %d: moving its partitions to other nodes" % number)
     node.wait_until("off:%d" % number, DAY)
+    print_sentence("Node %d holds no partitions now." % number)
     return 0

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from tidemark.messages import Trouble
 from tidemark.node.node import ApiNode, Said
+from tidemark.output import print_result
 
 
 def run(node: ApiNode, _: Said) -> int:
@@ -10,7 +11,5 @@ def run(node: ApiNode, _: Said) -> int:
     why = node.why_not("upgraded")
     if why:
         raise Trouble("cannot finalize the upgrade yet: " + why)
-    said = node.admin.text("POST", "/cluster/finalize", {}).strip()
-    if said:
-        print(said)
+    print_result(node.admin.text("POST", "/cluster/finalize", {}), "Finalized the upgrade.")
     return 0

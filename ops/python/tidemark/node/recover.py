@@ -10,6 +10,7 @@ from tidemark.node.etcd_member import EtcdMember, refresh_configuration, remove_
 from tidemark.machine import ETCD_CLIENT_PORT, Machine, read, write
 from tidemark.messages import Trouble, say
 from tidemark.node.node import Node, Said
+from tidemark.output import print_sentence
 from tidemark.recovery import reported, rows_of
 
 CALL_SECONDS = 20.0  # for many rows
@@ -25,6 +26,7 @@ def run(node: Node, said: Said) -> int:
     if said.with_host:
         join_new_etcd(node, client_url(said.with_host))
         accept(node, client_url(said.with_host))
+        print_sentence("This machine is connected to the new etcd.")
         return 0
     member = EtcdMember(node.services, address)
     if not is_recovered(node, member):

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 from tidemark.etcd import Etcd, Silent
 from tidemark.messages import Trouble, Usage, say
-from tidemark.node import drain, finalize, remove, status
+from tidemark.node import drain, finalize, remove, report, status
 from tidemark.node.node import ApiNode, Said
 from tidemark.node.recover import CALL_SECONDS
 from tidemark.recovery import reported, rows_of
@@ -31,11 +31,6 @@ def run_remove(node: ApiNode, said: Said) -> int:
     return 0
 
 
-def run_report(node: ApiNode, _: Said) -> int:
-    print(node.admin.text("GET", "/cluster").rstrip("\n"))
-    return 0
-
-
 def run_recover(node: ApiNode, said: Said) -> int:
     """The nodes notice the recovery themselves, because etcd keeps its address."""
     if not said.etcd or said.with_host:
@@ -60,7 +55,7 @@ def run_recover(node: ApiNode, said: Said) -> int:
 
 
 CLUSTER_VERBS = {"drain": drain.run, "remove": run_remove, "finalize": finalize.run,
-                 "report": run_report, "recover": run_recover}
+                 "report": report.print_report, "recover": run_recover}
 
 
 def run(said: Said) -> int:

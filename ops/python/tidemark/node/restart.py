@@ -13,6 +13,7 @@ from tidemark.messages import Trouble, say
 from tidemark.node.hand_over import HandOver
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
+from tidemark.output import print_sentence
 from tidemark.programs import is_installed
 
 WHOLE_SECONDS = 300
@@ -21,6 +22,7 @@ WHOLE_SECONDS = 300
 def run(node: Node, _: Said, brings_program: bool = False) -> int:
     if node.machine.is_alone():
         restart_alone(node, brings_program)
+        print_sentence("The server is running.")
         return 0
     address = node.machine.address()
     MachineCertificates(node.machine, address).renew()  # etcd refuses those that have ended
@@ -35,6 +37,7 @@ def run(node: Node, _: Said, brings_program: bool = False) -> int:
     with one_at_a_time(node.machine):  # the timer also changes the member
         member.follow_address()
         upgrade_etcd(member)
+    print_sentence("The node is running.")
     return 0
 
 

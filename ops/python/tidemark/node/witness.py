@@ -6,10 +6,9 @@ tidemarkd.yaml it has witness.yaml, with its address and those of etcd.
 from __future__ import annotations
 
 import os
-import sys
 
 from tidemark.etcd import at, voters
-from tidemark.messages import Trouble, Usage, print_json, say
+from tidemark.messages import Trouble, Usage, say
 from tidemark.node import leaving, recover
 from tidemark.node.etcd_member import (SERVICE, EtcdMember, members_of, refresh_configuration,
                                        remove_member)
@@ -17,6 +16,7 @@ from tidemark.node.etcd_upgrade import restart, upgrade_etcd
 from tidemark.node.installing import install_units
 from tidemark.node.node import Node, Said, show
 from tidemark.node.status import member_states
+from tidemark.output import REPORTED, print_result
 from tidemark.status import WRONG
 
 
@@ -39,9 +39,8 @@ def run_status(node: Node, said: Said) -> int:
     if not said.display.quiet:
         show("This machine is a witness. For the state of the mail, run `ops/status` on a node.")
         show("\n".join(why or ["All %d etcd members are up." % len(members)]))
-    if said.display.quiet or not sys.stdout.isatty():
-        print_json({"witness": True, "nodes": [], "etcd": members, "partitions": [], "moving": [],
-                    "healthy": not why, "why": why})
+    print_result({"witness": True, "nodes": [], "etcd": members, "partitions": [], "moving": [],
+                  "healthy": not why, "why": why}, REPORTED)
     return WRONG if why and not said.display.quiet else 0
 
 

@@ -16,10 +16,11 @@ from tidemark.backup.audit import audit_of
 from tidemark.backup.vault import BAD, Run, Share, Vault, write_text
 from tidemark.backup.words import DAY_SECONDS, time_text
 from tidemark.machine import data_says, read, write_for_server
-from tidemark.messages import Trouble, complain, counted, print_json, say
+from tidemark.messages import Trouble, complain, counted, say
 from tidemark.offsite.restic import Restic, Snapshot
 from tidemark.offsite.series import find_series
 from tidemark.offsite.verifying import VERIFIED_FILE, damage_in, needed_files
+from tidemark.output import REPORTED, print_result
 
 ORIGIN_FILE = "offsite-origin"
 STATUS_FILE = "offsite"  # in the data directory: server/status/offsite_time.h
@@ -131,6 +132,6 @@ def copy(env_file: str, vault: Vault, admin: Admin, keep_seconds: float) -> int:
     if reason:
         complain("no snapshots are deleted, because " + reason)
     removed = 0 if reason else prune(restic, snapshot, tags, keep_seconds)
-    print_json({"snapshot": snapshot[:8], "time": run.time, "complete": not flaw,
-                "removed": removed})
+    print_result({"snapshot": snapshot[:8], "time": run.time, "complete": not flaw,
+                  "removed": removed}, REPORTED)
     return 1 if reason else 0

@@ -10,11 +10,12 @@ from tidemark.backup.commands import Run, main
 from tidemark.backup.vault import Vault, sync_directory
 from tidemark.backup.words import retention_of, size_text, time_text
 from tidemark.cli.parser import Given
-from tidemark.messages import Trouble, Usage, complain, counted, print_json, say
+from tidemark.messages import Trouble, Usage, complain, counted, say
 from tidemark.offsite.copying import copy
 from tidemark.offsite.restic import Restic
 from tidemark.offsite.series import Series, describe, find_series
 from tidemark.offsite.verifying import Needed, is_damaged_here
+from tidemark.output import REPORTED, print_result
 from tidemark.terminal import Terminal, clean
 
 COLUMNS = ["CLUSTER", "NODE", "HOST", "OLDEST BACKUP", "NEWEST BACKUP", "SIZE", "SNAPSHOT",
@@ -29,7 +30,7 @@ def show(restic: Restic, series: list[Series]) -> None:
             [f["cluster"], str(f["node"]), clean(f["host"]), time_text(f["first"]),
              time_text(f["time"]), size_text(f["bytes"]), f["snapshot"], str(f["snapshots"]),
              str(f["legacy"] or ""), f["flaw"]] for f in facts]))
-    print_json({"series": facts})
+    print_result({"series": facts}, REPORTED)
 
 
 def list_series(restic: Restic) -> int:
@@ -101,13 +102,13 @@ def forget(restic: Restic, newest: str, is_forced: bool) -> int:
                       "an object store; pass --force to delete them")
     restic.forget(chosen)
     say("deleted " + counted(len(chosen), "snapshot", "snapshots"))
-    print_json({"removed": len(chosen)})
+    print_result({"removed": len(chosen)}, REPORTED)
     return 0
 
 
 def run_init(given: Given) -> int:
     Restic(given.env).run("init")
-    print_json({"done": "created"})
+    print_result({"done": "created"}, "Created the repository.")
     return 0
 
 

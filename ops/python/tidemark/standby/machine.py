@@ -11,7 +11,7 @@ from tidemark.admin import Json
 from tidemark.backup.abandoned import is_retired
 from tidemark.cli.parser import Given
 from tidemark.machine import Machine, as_user, make_folder, read, write
-from tidemark.messages import Trouble, Usage, print_json, say
+from tidemark.messages import Trouble, Usage, say
 from tidemark.node import jmap
 from tidemark.node.admission import STANDBY_TOKEN
 from tidemark.node.anew import check_address
@@ -22,6 +22,7 @@ from tidemark.node.leaving import forget_cluster, put_data_aside
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
+from tidemark.output import REPORTED, print_result
 from tidemark.standby.report import moment, unreadable_lines
 
 ADDRESS_FILE = "standby-advertise"
@@ -138,7 +139,7 @@ def take_over(node: Node, given: Given, action: str) -> None:
         os.umask(0o022)
         begin_cluster(node, Said("init", advertise=address))
     say("this machine now serves the mail; direct the clients and the MTA to it")
-    print_json(result)
+    print_result(result, REPORTED)
 
 
 def switch(given: Given) -> None:

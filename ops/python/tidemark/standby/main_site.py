@@ -6,9 +6,10 @@ import os
 from tidemark.admin import DEFAULT, SOCKET, Admin
 from tidemark.cli.parser import Given
 from tidemark.machine import Machine
-from tidemark.messages import print_json, say
+from tidemark.messages import say
 from tidemark.node.init import full_name
 from tidemark.node.shared_sections import shared_text
+from tidemark.output import REPORTED, print_result
 from tidemark.standby.report import is_healthy, summary
 from tidemark.status import WRONG
 
@@ -21,7 +22,7 @@ def show_status(admin: Admin, is_quiet: bool) -> int:
     standby = admin.get("/standby")
     if not is_quiet:
         say(summary(standby))
-    print_json(standby)
+    print_result(standby, REPORTED)
     return 0 if is_healthy(standby) else WRONG
 
 
@@ -50,7 +51,7 @@ def token(given: Given) -> None:
     say("within an hour, run this command on the standby: ops/node join --standby")
     say("enter this token at the prompt: " + text)
     say("the standby must be able to connect to " + addresses)
-    print_json({"tokens": [text]})
+    print_result({"tokens": [text]}, REPORTED)
 
 
 def resume(given: Given) -> None:

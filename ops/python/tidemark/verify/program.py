@@ -8,6 +8,7 @@ import threading
 import time
 
 from tidemark.messages import Usage, read_secret
+from tidemark.output import REPORTED, print_result
 
 from . import (history, plot, work_appends, work_claims, work_jmap, work_moves, work_notes,
                work_registers, work_replicas, work_rights, work_seen)
@@ -86,7 +87,7 @@ def main(o):
         head, ops, failed = check_file(o) if o.check else run(o)
     except (Unwilling, Lost, OSError, ValueError) as e:
         say(str(e))
-        print(json.dumps({"ok": False, "error": str(e)}))
+        print_result(json.dumps({"ok": False, "error": str(e)}), REPORTED)
         return EXIT_NO_VERDICT
     say("checking a history of %d operations" % len(ops))
     findings = check(head, ops)
@@ -95,7 +96,7 @@ def main(o):
         with open(o.plot, "w") as f:
             f.write(plot.page(head, ops, verdict))
     tell(verdict)
-    print(json.dumps(verdict))
+    print_result(json.dumps(verdict), REPORTED)
     return 0 if verdict["ok"] else EXIT_VIOLATED if verdict["violated"] else EXIT_NO_VERDICT
 
 

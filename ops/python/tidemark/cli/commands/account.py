@@ -9,6 +9,8 @@ from tidemark.cli.table import Command, Option, Verb, Word
 NAME = Word("NAME", "name", "the name of the account", options.nonempty)
 DONE = 'Prints {"name":..,"done":"%s"}.'
 CHANGED = DONE % "changed"
+WITHOUT_LIST = """Without %s, the command shows the current ones in a terminal. If stdin or stdout
+    is not a terminal, as in a script or a pipe, it removes them like --clear."""
 SPECIAL_LIMITS = """SIZE and N may also be "none" (no limit) or "default" (the value in the
     server's configuration)."""
 PASSWORD_INPUT = """Prompts for the password, or reads it as one line from stdin (ops/account
@@ -126,7 +128,8 @@ COMMAND = Command(
      Verb("delete", "delete an account and its mail", "account.verbs:Account.delete",
           """Removes an account and all of its mail. The nodes erase the data from their files
           within the time erasure.deadline (30 days by default).""", (NAME,),
-          json=DONE % "deleted"),
+          (Option("--yes", "", """Do not ask for confirmation. The command asks only if stdin and
+                  stdout are a terminal."""),), DONE % "deleted"),
      Verb("erase", "erase a deleted account from all nodes' files now",
           "account.verbs:Account.erase",
           """Erases a deleted account from the files of all nodes now, and waits until that is
@@ -140,11 +143,13 @@ COMMAND = Command(
      Verb("kick", "end an account's sessions", "account.verbs:Account.kick",
           "Ends all sessions of the account, on all nodes. The user can log in again.", (NAME,),
           json=DONE % "kicked"),
-     Verb("groups", "set an account's groups", "account.verbs:Account.groups",
+     Verb("groups", "show or set an account's groups", "account.verbs:Account.groups",
           """Sets the groups that the account belongs to. Users can share a mailbox with a
           group under the identifier "$GROUP". The account's sessions end, and its clients must
-          log in again.""", (NAME, Word("GROUP", "lists", "", values.split, repeat=True)),
-          json=CHANGED),
+          log in again. """ + WITHOUT_LIST % "GROUP",
+          (NAME, Word("GROUP", "lists", "", values.split, repeat=True)),
+          (Option("--clear", "", "Remove the account from all groups."),),
+          CHANGED + ' When it shows them, the JSON is {"name":..,"groups":[..]}.'),
      Verb("second-factor", "show or remove an account's second factor",
           "account.verbs:Account.second_factor",
           "Shows whether the user has set up a second factor in the web console.", (NAME,),
@@ -168,11 +173,13 @@ COMMAND = Command(
           json=DONE % "blocked"),
      Verb("unblock", "allow logins to a blocked account again", "account.verbs:Account.unblock",
           "", (NAME,), json=DONE % "unblocked"),
-     Verb("networks", "restrict an account's logins to certain networks",
+     Verb("networks", "show or set the networks from which an account may log in",
           "account.verbs:Account.networks",
           """Restricts the account's logins to the given networks, such as 192.0.2.0/24
-          2001:db8::/32. If you specify no network, logins are allowed from any address.""",
-          (NAME, Word("NETWORK", "lists", "", values.networks, repeat=True)), json=CHANGED),
+          2001:db8::/32. """ + WITHOUT_LIST % "NETWORK",
+          (NAME, Word("NETWORK", "lists", "", values.networks, repeat=True)),
+          (Option("--clear", "", "Allow logins from any address."),),
+          CHANGED + ' When it shows them, the JSON is {"name":..,"networks":[..]}.'),
      Verb("scope", "limit an account to sending, or to everything but sending",
           "account.verbs:Account.scope",
           """Sets what the account's logins may do: send-only (only SMTP), no-send (everything

@@ -104,6 +104,7 @@ DATA = Option("--data", "DIR", """The servers store their data in a temporary di
 QUICK = Option("--quick", "", """A small, short run that tests the setup; do not quote its
                results.""")
 SECONDS = Option("--seconds", "S", "The measured time of each run.", options.real)
+JSON_LINES = "With --json, or if stdout is not a terminal, each run prints one line of JSON."
 RESULTS = """ The results go to %s.jsonl in the --out directory, and the report to report.html
     and report.md."""
 COSTS = (
@@ -127,7 +128,7 @@ COMMAND = Command(
     "measure any IMAP or JMAP server, or compare Tidemark with others on this machine",
     (Verb("MODE", "run one load against any server; `ops/bench noop --help` lists the modes",
           "bench.trial_cluster:main",
-          """Each run prints one JSON line on stdout. At the end of a run, the load generator
+          """At the end of a run, the load generator
           verifies every flag, mod-sequence and message. A wrong result fails the run: the
           details go to stderr, "ok" is false and the exit code is 1. Exit code 2 means that
           the run could not be performed.
@@ -146,7 +147,7 @@ COMMAND = Command(
           forms=(
               "--server HOST:PORT... --user U [option]...",
               "--cluster DIR [--kill-at S] [option]..."),
-          choices=MODES),
+          json=JSON_LINES, choices=MODES),
      Verb("compare", "compare Tidemark with Dovecot and Cyrus", "bench.compare:main",
           """Installs Dovecot and Cyrus from Debian's packages; this needs root and does not
           affect the system's services. It measures them, one Tidemark node and a three-node
@@ -167,7 +168,7 @@ COMMAND = Command(
                   ten times as many event streams, and an additional mailbox of ten times
                   --large.""", options.integer),
            DATA,
-           OUT)),
+           OUT), JSON_LINES),
      Verb("growth", "show how time and memory grow with the size of the data",
           "bench.growth:main",
           """Shows how Tidemark's time and memory change with the number of messages in a
@@ -180,7 +181,7 @@ COMMAND = Command(
                   folders, shared, accounts, connections, nodes."""),
            SECONDS,
            DATA,
-           OUT)),
+           OUT), JSON_LINES),
      Verb("cost", "measure what one operation costs", "bench.cost:main",
           """Measures what one operation costs: CPU time, syncs, context switches, frames and
           bytes between nodes, and rows. It starts each PROGRAM (a tidemarkd of any release;
@@ -303,7 +304,7 @@ COMMAND = Command(
            Option("--mail", "DIR", """Report only the local bytes, for the message files below
                   DIR."""),
            DATA,
-           OUT)),
+           OUT), JSON_LINES),
      Verb("report", "write the report from stored results", "bench.report:main", "",
           (Word("FILE.jsonl", "files", repeat=True),),
           (Option("--html", "FILE", "Write the report to this file."),

@@ -132,8 +132,8 @@ COMMAND = Command(
           (Option("--witness", "", "Lock out the witness instead of node ID."),),
           json='With an ID, the command prints {"tokens":["..",..]}.'),
      Verb("report", "print this node's view of the cluster, for `recover`", "node.report:run",
-          """Prints this node's view of the cluster as JSON. Save the output to a file and pass
-          the file to `recover` on another machine.""", (), (API_TOKEN,),
+          """Prints this node's view of the cluster as JSON, unless stdout is a terminal. Save the
+          output to a file and pass the file to `recover` on another machine.""", (), (API_TOKEN,),
           json="The JSON is the response to GET /cluster of the admin API."),
      Verb("recover", "rebuild etcd from the nodes", "node.recover:run",
           """Rebuilds etcd after it has lost its data or has permanently lost its quorum. The
