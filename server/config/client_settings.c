@@ -1,6 +1,7 @@
 #include "server/config/client_settings.h"
 
 #include <glib.h>
+#include <string.h>
 
 const char *config_public_host(const struct config *c)
 {
@@ -42,4 +43,25 @@ size_t config_client_servers(const struct config *c,
 		if (all[i].port != 0)
 			ret[count++] = all[i];
 	return count;
+}
+
+static bool find_client_server(const struct config *c, const char *protocol,
+			       struct client_server *ret)
+{
+	struct client_server servers[CLIENT_SERVERS_MAX];
+	size_t count = config_client_servers(c, servers);
+
+	for (size_t i = 0; i < count; i++) {
+		if (strcmp(servers[i].protocol, protocol) == 0) {
+			*ret = servers[i];
+			return true;
+		}
+	}
+	return false;
+}
+
+bool config_client_pair(const struct config *c, struct client_pair *ret)
+{
+	return find_client_server(c, "imap", &ret->imap) &&
+	       find_client_server(c, "smtp", &ret->smtp);
 }

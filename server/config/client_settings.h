@@ -14,6 +14,11 @@ struct client_server {
 	const char *security; /* "SSL" or "STARTTLS" */
 };
 
+/* The preferred servers, for a client that takes only one of each kind. */
+struct client_pair {
+	struct client_server imap, smtp;
+};
+
 const char *config_public_host(const struct config *c);
 /* Returns push.contact or its default, for g_free(). */
 char *config_push_contact(const struct config *c);
@@ -21,5 +26,7 @@ const char *config_mta_host(const struct config *c);
 /* Lists the services that are on, the preferred ones first, and returns their number. */
 size_t config_client_servers(const struct config *c,
 			     struct client_server ret[static CLIENT_SERVERS_MAX]);
+/* Returns false if IMAP is off. */
+bool config_client_pair(const struct config *c, struct client_pair *ret);
 
 #endif

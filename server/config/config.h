@@ -184,6 +184,10 @@ struct config {
 		const char *hostname; /* to which mail clients connect; NULL: `hostname` */
 	} about;
 
+	struct { /* brand.h; each may be NULL */
+		const char *name, *logo, *color, *help_url;
+	} brand;
+
 	struct {
 		const char *socket;  /* beside `lmtp`, a path */
 		uint64_t recipients; /* enum config_recipients */

@@ -65,6 +65,7 @@ static bool is_yaml(const struct option *o, const char *value)
 static bool is_prose(const struct option *o)
 {
 	return o->offset == offsetof(struct config, about.comment) ||
+	       o->offset == offsetof(struct config, brand.name) ||
 	       (o->type == OPTION_STRING && g_str_has_prefix(o->path, "quota-warnings."));
 }
 

@@ -1,8 +1,10 @@
 #include "server/config/option_flaw.h"
 
+#include "server/config/brand.h"
 #include "server/config/option.h"
 #include "storage/base/resolve.h"
 
+#include <glib.h>
 #include <string.h>
 
 /* A name is none: it may lead anywhere. */
@@ -29,6 +31,43 @@ const char *option_contact_flaw(struct span text)
 	bool is_web = text.bytes > 8 && memcmp(text.at, "https://", 8) == 0;
 
 	return is_mail || is_web ? NULL : "does not begin with mailto: or https://";
+}
+
+const char *option_link_flaw(struct span text)
+{
+	for (size_t i = 0; i < text.bytes; i++)
+		if (!g_ascii_isgraph(text.at[i]))
+			return "has a blank or another character that must be percent-encoded";
+	return option_contact_flaw(text);
+}
+
+/* Some scripts need the two invisible joiners. */
+const char *option_label_flaw(struct span text)
+{
+	if (!g_utf8_validate_len(text.at, text.bytes, NULL))
+		return "is not valid UTF-8";
+	for (const char *at = text.at; at < span_end(text); at = g_utf8_next_char(at)) {
+		gunichar c = g_utf8_get_char(at);
+
+		if (!g_unichar_isprint(c) && c != 0x200c && c != 0x200d)
+			return "has a character that is not printable";
+	}
+	return NULL;
+}
+
+const char *option_color_flaw(struct span text)
+{
+	bool is_color = text.bytes == strlen("#RRGGBB") && text.at[0] == '#';
+
+	for (size_t i = 1; is_color && i < text.bytes; i++)
+		is_color = g_ascii_isxdigit(text.at[i]);
+	return is_color ? NULL : "is not a color";
+}
+
+const char *option_logo_flaw(struct span text)
+{
+	return brand_logo_type(text) == NULL ? "does not end in .svg, .png, .jpg, .jpeg or .webp"
+					     : option_path_flaw(text);
 }
 
 const char *option_folder_flaw(struct span text)

@@ -1,4 +1,5 @@
 /* The options of the services for mail clients and the MTA. */
+#include "server/config/brand.h"
 #include "server/config/network.h"
 #include "server/config/option_flaw.h"
 #include "server/config/option_tables.h"
@@ -109,9 +110,8 @@ static const struct option rows[] = {
 		 "stands for all its addresses, and is resolved every few seconds." },
 	{ "mta.hostname", OPTION_STRING, AT(mta.hostname), .max = 253,
 	  .characters = LETTERS_AND_DIGITS "-.", .example = "smtp.example.org", .reloadable = true,
-	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and this "
-		 "node's "
-		 "MX record in `tidemark domain dns`. Defaults to about.hostname." },
+	  .doc = "The public host name of the MTA, for the automatic setup of mail clients and "
+		 "this node's MX record in `tidemark domain dns`. Defaults to about.hostname." },
 	{ "mta.keys", OPTION_STRING, AT(mta.keys), .max = 1024, .prefix = "/",
 	  .example = "/var/lib/tidemark-mta",
 	  .doc = "The directory in which this node keeps the domains' DKIM keys for rspamd, their "
@@ -294,8 +294,28 @@ static const struct option rows[] = {
 		 "/shared/comment)." },
 	{ "about.hostname", OPTION_STRING, AT(about.hostname), .max = 253,
 	  .characters = LETTERS_AND_DIGITS "-.", .example = "mail.example.org", .reloadable = true,
-	  .doc = "The host name to which mail clients connect, for Thunderbird's autoconfig file "
-		 "and `tidemark domain dns`. Defaults to the option hostname." },
+	  .doc = "The host name to which mail clients connect, for their automatic setup and "
+		 "`tidemark domain dns`. Defaults to the option hostname." },
+	{ "brand.name", OPTION_STRING, AT(brand.name), .max = BRAND_NAME_MAX_BYTES,
+	  .flaw = option_label_flaw, .example = "Example Mail", .reloadable = true,
+	  .doc = "The name of your mail service. Users see it in the web console, in their "
+		 "authenticator app, while they set up a mail client, and in the server's "
+		 "messages." },
+	{ "brand.logo", OPTION_STRING, AT(brand.logo), .flaw = option_logo_flaw,
+	  .allowed = "the absolute path of an SVG, PNG, JPEG or WebP file",
+	  .example = "/etc/tidemark/logo.svg", .reloadable = true,
+	  .doc = "The logo of the web console, of at most 128 KiB. It should suit both a light and "
+		 "a dark background. The file is read at each use." },
+	{ "brand.color", OPTION_STRING, AT(brand.color), .flaw = option_color_flaw,
+	  .allowed = "\"#RRGGBB\", with the quotes in YAML", .example = "\"#7a3e9d\"",
+	  .reloadable = true,
+	  .doc = "The color of the web console's links and buttons. The console darkens or "
+		 "lightens it if text would otherwise have a contrast below 4.5:1." },
+	{ "brand.help-url", OPTION_STRING, AT(brand.help_url), .max = BRAND_LINK_MAX_BYTES,
+	  .flaw = option_link_flaw, .allowed = "https://... or mailto:ADDRESS",
+	  .example = "https://example.org/help", .reloadable = true,
+	  .doc = "Where users get help. The web console links to it, also before the sign-in, and "
+		 "the server's messages end with it." },
 	{ "rspamd.url", OPTION_STRING, AT(rspamd.url), .max = URL_BYTES,
 	  .example = "http://127.0.0.1:11334", .flaw = option_base_url_flaw,
 	  .allowed = "http[s]://HOST[:PORT][/PATH]", .equal = EQUAL_PRESENCE,

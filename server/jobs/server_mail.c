@@ -2,7 +2,7 @@
 
 #include "replication/router/upload.h"
 #include "server/auth/sender_rule.h"
-#include "server/config/config.h"
+#include "server/config/brand.h"
 #include "storage/base/clock.h"
 #include "storage/mail/mail_build.h"
 
@@ -32,7 +32,7 @@ static void put_addresses(struct buf *out, const struct config *c, const char *f
 			  const char *name)
 {
 	const char *domain = sender_domain_of(c, name);
-	char *postmaster = g_strdup_printf("Postmaster <postmaster@%s>", domain);
+	char *postmaster = g_strdup_printf("%s <postmaster@%s>", brand_sender_name(c), domain);
 	char *own = strchr(name, '@') != NULL ? g_strdup_printf("<%s>", name)
 					      : g_strdup_printf("<%s@%s>", name, domain);
 
@@ -46,14 +46,18 @@ static void put_server_mail(struct buf *out, const struct config *c, const char 
 			    const struct server_mail *m)
 {
 	struct mail_part *body = mail_part_new("text/plain");
+	struct buf text = { 0 };
 
 	put_addresses(out, c, m->from, name);
 	mail_field_text(out, "Subject", m->subject);
 	mail_field_date(out, "Date", clock_real_seconds(), 0);
 	mail_field_message_id(out, c->hostname);
 	buf_puts(out, "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n");
-	mail_part_set_text(body, span_str(m->text));
+	buf_puts(&text, m->text);
+	brand_put_signature(c, &text);
+	mail_part_set_text(body, buf_span(&text));
 	mail_part_write(body, out);
+	buf_free(&text);
 }
 
 static void on_uploaded(void *data, Tm__Outcome outcome)

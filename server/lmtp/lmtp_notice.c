@@ -1,10 +1,12 @@
 #include "server/lmtp/lmtp_notice.h"
 
+#include "server/config/brand.h"
 #include "server/lmtp/lmtp_date.h"
 #include "server/lmtp/lmtp_store.h"
 #include "server/sieve/account_memory.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
+#include "storage/mail/mail_build.h"
 
 #include <glib.h>
 #include <sys/mman.h>
@@ -67,8 +69,11 @@ static void put_lines(struct buf *out, const char *text)
 
 static void put_mail(const struct notice *n, struct buf *out)
 {
-	buf_printf(out, "From: Postmaster <postmaster@%s>\r\nTo: <%s>\r\n", n->o.hostname,
-		   n->o.address);
+	const struct config *c = front_config(n->o.front);
+
+	buf_puts(out, "From: ");
+	mail_put_phrase(out, brand_sender_name(c));
+	buf_printf(out, " <postmaster@%s>\r\nTo: <%s>\r\n", n->o.hostname, n->o.address);
 	buf_puts(out, "Subject: Error in your mail filter\r\nDate: ");
 	lmtp_put_date(out);
 	buf_printf(out, "\r\nMessage-ID: <sieve.%llx.%llx@%s>\r\n", (unsigned long long)n->id,
@@ -76,14 +81,15 @@ static void put_mail(const struct notice *n, struct buf *out)
 	buf_puts(out, "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
 		      "Content-Type: text/plain; charset=utf-8\r\n"
 		      "Content-Transfer-Encoding: 8bit\r\n\r\n"
-		      "There is an error in the Sieve script that filters your mail, \"");
+		      "There is an error in your mail filter \"");
 	buf_put_span(out, n->o.name);
 	buf_puts(out, "\":\r\n\r\n");
 	put_lines(out, n->o.why);
 	buf_puts(out, "\r\n"
-		      "No mail is lost: messages that the script cannot process are delivered\r\n"
-		      "to your INBOX. Please correct the script or deactivate it.\r\n"
+		      "No mail is lost: messages that the filter cannot process are delivered\r\n"
+		      "to your INBOX. Please correct the filter or turn it off.\r\n"
 		      "This notice is sent only once.\r\n");
+	brand_put_signature(c, out);
 }
 
 static void deliver(struct notice *n)

@@ -1,5 +1,6 @@
 #include "server/main/files_check.h"
 
+#include "server/config/brand.h"
 #include "server/main/encryption.h"
 #include "server/main/installation.h"
 #include "server/main/server_private.h"
@@ -199,6 +200,17 @@ static void check_scripts(struct check *k, const struct config *c)
 	script_files_free(&files);
 }
 
+/* It is only a warning, because a missing image must not stop the mail. */
+static void check_logo(struct check *k, const struct config *c)
+{
+	const char *fault = brand_logo_fault(c);
+	struct buf none = { 0 }, odd = { 0 };
+
+	if (fault != NULL)
+		buf_printf(&odd, "%s: %s", c->brand.logo, fault);
+	tell_file(k, "brand.logo", config_where(c, "brand.logo"), &none, &odd);
+}
+
 int files_check(const struct config *c, const char *name, struct buf *errors, struct buf *warnings)
 {
 	static const char *const own[] = { "tls.certificates", "tls.certificates" };
@@ -224,6 +236,7 @@ int files_check(const struct config *c, const char *name, struct buf *errors, st
 	check_there(&k, c, "rspamd.password-file", c->rspamd.password_file, true);
 	check_authorities(&k, c, "push.ca", c->push.ca, true);
 	check_scripts(&k, c);
+	check_logo(&k, c);
 	if (c->cluster.etcd_cert != NULL)
 		check_pair(&k, etcd, &client);
 	return k.rc;

@@ -2,6 +2,7 @@
 #include "replication/packer/packer.h"
 #include "replication/partition/peers.h"
 #include "server/auth/auth.h"
+#include "server/config/brand.h"
 #include "server/front/front.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
@@ -41,6 +42,10 @@ struct auth_options server_auth_options(const struct server *s, const struct con
 
 void server_log_doubts(const struct config *c)
 {
+	const char *logo_fault = brand_logo_fault(c);
+
+	if (logo_fault != NULL)
+		log_warn("the web console cannot show brand.logo", LOG_STR("why", logo_fault));
 	for (size_t start = 0, i = 0; i < c->doubts.bytes; i++) {
 		if (c->doubts.at[i] != '\n')
 			continue;
