@@ -14,6 +14,7 @@
  *
  * Rules:
  *   HT1  A client is known before a byte of its body is kept, and before it is told "100 Continue".
+ *        A public route is exempt, so its body must be smaller than MEMORY_SMALL_BYTES.
  *   HT2  A route answers once, in run() or later; until then the dialog has to wait for something.
  *   HT3  Each request shows who sends it. What was right is remembered for HTTP_LOGIN_SECONDS, here
  *        as an HMAC; the leader refuses it as soon as the account has another password.

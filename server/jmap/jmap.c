@@ -2,6 +2,7 @@
 #include "server/jmap/jmap.h"
 
 #include "server/autoconfig/autoconfig.h"
+#include "server/autoconfig/autodiscover.h"
 #include "server/dialog/message_limit.h"
 #include "server/http/http_logins.h"
 #include "server/jmap/call/account_open.h"
@@ -60,6 +61,16 @@ static const struct http_route routes[] = {
 	  .methods = HTTP_GET,
 	  .is_public = true,
 	  .run = autoconfig_get },
+	{ .path = "/autodiscover/autodiscover.xml",
+	  .methods = HTTP_POST,
+	  .is_public = true,
+	  .body_max_bytes = AUTODISCOVER_REQUEST_MAX_BYTES,
+	  .run = autodiscover_post },
+	{ .path = "/Autodiscover/Autodiscover.xml",
+	  .methods = HTTP_POST,
+	  .is_public = true,
+	  .body_max_bytes = AUTODISCOVER_REQUEST_MAX_BYTES,
+	  .run = autodiscover_post },
 	{ .path = NULL },
 };
 

@@ -1,9 +1,10 @@
-"""guard_mta.py: the rows of test_guards.py for the MTA's services and the autoconfig file."""
+"""guard_mta.py: the rows of test_guards.py for the MTA's services and the setup of clients."""
 import http.client
 
 from guard_logins import (BOUND_TO_ACCOUNT, SASL_CREDENTIALS, application_password, import_secret,
                           password, sasl_exchange)
-from lib.guard_site import BLOCK, ELSEWHERE, MASTER, NO_SEND, OTHER_CUSTOMER, SEND_ONLY, Row
+from lib.client_setup import AUTODISCOVER_PATHS, autodiscover, outlook_request
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, NO_SEND, OTHER_CUSTOMER, SEND_ONLY, Row, Site
 from lib.mtac import Lookup, Policy, Sasl
 from lib.waiting import wait_until
 
@@ -187,9 +188,24 @@ class Autoconfig(Row):
         assert len(files) == 1 and b"clientConfig" in files.pop()
 
 
+class Autodiscover(Autoconfig):
+    name = "autodiscover"
+    covers = ["endpoint " + path for path in AUTODISCOVER_PATHS]
+    memory = "A request has at most 4 KiB, as test_client_setup.py checks."
+
+    def rights(self, site: Site) -> None:
+        """The answers differ only in the address that they repeat."""
+        blocked = site.user()
+        blocked.put("/access", BLOCK)
+        answers = {autodiscover(site.address("jmap"), outlook_request(address), path)[1]
+                   .replace(address.encode(), b"") for path in AUTODISCOVER_PATHS
+                   for address in (site.user().name, blocked.name, "nobody@unknown.example")}
+        assert len(answers) == 1 and b"IMAP" in answers.pop()
+
+
 def rows():
     """TLS ends at the MTA, so Tidemark has no channel binding and no client certificate."""
     return [*((SubmissionWithImportSecret if credential is import_secret else Submission)(
         mechanism, credential) for mechanism, credential in SASL_CREDENTIALS
         if mechanism not in ("EXTERNAL", "SCRAM-SHA-256-PLUS")),
-        Lookups(), Policies(), Autoconfig()]
+        Lookups(), Policies(), Autoconfig(), Autodiscover()]

@@ -326,6 +326,7 @@ def test_dns_records(generated):
         "_imaps._tcp.@ IN SRV 0 1 993 mail.example.org.",
         "_imap._tcp.@ IN SRV 1 1 143 mail.example.org.",
         "_jmap._tcp.@ IN SRV 0 1 443 mail.example.org.",
+        "_autodiscover._tcp.@ IN SRV 0 1 443 mail.example.org.",
         "_submissions._tcp.@ IN SRV 0 1 465 mail.example.org.",
         "_submission._tcp.@ IN SRV 1 1 587 mail.example.org.",
         "autoconfig.@ IN CNAME mail.example.org.",

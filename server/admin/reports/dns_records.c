@@ -133,7 +133,7 @@ static json_t *operator_records(const struct config *c, const char *domain,
 	return records;
 }
 
-/* RFC 6186, RFC 8314, RFC 5804 and RFC 8620. Clients prefer the lowest priority. */
+/* RFC 6186, RFC 8314, RFC 5804, RFC 8620 and MS-OXDISCO. Clients prefer the lowest priority. */
 static void add_client_records(json_t *records, const struct config *c, const char *domain)
 {
 	const char *host = config_public_host(c), *mta = config_mta_host(c);
@@ -153,6 +153,8 @@ static void add_client_records(json_t *records, const struct config *c, const ch
 		{ "pop3", 11, public_port(&c->pop3), host },
 		{ "sieve", 0, public_port(&c->managesieve), host },
 		{ "jmap", 0, https, host },
+		/* Outlook uses only this port. Unlike a CNAME, the record needs no certificate. */
+		{ "autodiscover", 0, https == HTTPS_PORT ? https : 0, host },
 		{ "submissions", 0, SUBMISSIONS_PORT, mta },
 		{ "submission", 1, SUBMISSION_PORT, mta },
 	};
