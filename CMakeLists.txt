@@ -304,7 +304,7 @@ room(server/admin/routes USES server/standby replication/standby
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
 	server/sieve server/push server/jmap/send storage/change storage/erase)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
-	storage/change server/front server/auth server/config)
+	storage/change server/front server/auth server/config server/autoconfig)
 include(server/console/files.cmake)
 room(server/status USES storage/bodies server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport

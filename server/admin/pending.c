@@ -190,14 +190,10 @@ void pending_json(struct pending *p, int status, json_t *j)
 {
 	struct request *r = begin_answer(p);
 
-	if (r == NULL) {
+	if (r == NULL)
 		json_decref(j);
-	} else if (r->refine != NULL && status == HTTP_OK) {
-		r->status = status;
-		r->gathered = j;
-	} else {
-		request_json(r, status, j);
-	}
+	else
+		request_gathered(r, status, j);
 	end_answer(p, r);
 }
 

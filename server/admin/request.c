@@ -144,6 +144,16 @@ void request_json(struct request *r, int status, json_t *j)
 	json_decref(j);
 }
 
+void request_gathered(struct request *r, int status, json_t *j)
+{
+	if (r->refine != NULL && status == HTTP_OK) {
+		r->status = status;
+		r->gathered = j;
+	} else {
+		request_json(r, status, j);
+	}
+}
+
 void request_error(struct request *r, int status, const char *what)
 {
 	buf_reset(&r->answer); /* An error can follow a complete answer, and must not reveal it. */

@@ -71,7 +71,7 @@ struct request {
 	uint64_t renewed;     /* the credentials of `self` after it has revoked a password; or 0 */
 	const Tm__ConsoleSession *console_session; /* a token fails if this was signed out */
 
-	/* If set, it turns the JSON of pending_json() with status 200 into the answer. It runs
+	/* If set, it turns the JSON of request_gathered() with status 200 into the answer. It runs
 	 * on a worker, so that no event loop has to do lengthy work. */
 	json_t *(*refine)(const struct request *r, json_t *gathered);
 	json_t *gathered;
@@ -104,6 +104,8 @@ void request_add_header(struct request *r, const char *name, const char *value);
 /* Each sets status, type and answer. */
 void request_text(struct request *r, int status, const char *text);
 void request_json(struct request *r, int status, json_t *j); /* steals j */
+/* Like request_json(), but leaves a successful answer to `refine` if that is set. */
+void request_gathered(struct request *r, int status, json_t *j);
 void request_error(struct request *r, int status, const char *what);
 void request_not_allowed(struct request *r, const char *allow);
 

@@ -151,5 +151,6 @@ bool console_must_enroll(const struct request *r);
 
 bool console_admit(struct account_routes *routes, struct request *r, const char *method);
 void console_file_route(struct request *r, const char *method);
+void console_answer_brand(struct request *r);
 
 #endif

@@ -76,6 +76,16 @@ static const struct operation operations[] = {
 	{ "GET", "/me/settings", me_get_settings, .roles = FOR_USER,
 	  .summary = "Get the settings for a mail client, the preferred servers first.",
 	  .answer = "username*:string servers*:[ClientServer]" },
+	{ "GET", "/me/apple-profile", me_get_apple_profile, .roles = FOR_USER,
+	  .summary = "Get a configuration profile for Apple devices, without a password. `profile` "
+		     "is the text of the .mobileconfig file.",
+	  .answer = "profile*:string", .faults = "409" },
+	{ "POST", "/me/apple-profile", me_post_apple_profile, .roles = FOR_USER,
+	  .audit = "created the application password \"{.name}\" for an Apple device",
+	  .summary = "Add an application password, as /me/app-passwords does, and get a "
+		     "configuration profile that contains it. It cannot be retrieved again.",
+	  .body = "name*:string password*:string", .answer = "profile*:string",
+	  .faults = "409 429 503" },
 };
 
 static const struct unmatched_rule unmatched[] = {

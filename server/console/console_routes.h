@@ -16,6 +16,8 @@ void session_delete(struct account_routes *a, struct request *r);
 bool me_admit(struct request *r);
 void me_get(struct account_routes *a, struct request *r);
 void me_get_settings(struct account_routes *a, struct request *r);
+void me_get_apple_profile(struct account_routes *a, struct request *r);
+void me_post_apple_profile(struct account_routes *a, struct request *r);
 void me_put_password(struct account_routes *a, struct request *r);
 void me_begin_factor(struct account_routes *a, struct request *r);
 void me_enable_factor(struct account_routes *a, struct request *r);

@@ -1,6 +1,7 @@
 /* me_factor.c: the routes below /me/second-factor. A node stores nothing during an enrollment: the
  * browser returns the secret with the first code. Each handler runs again after the password and
  * after the code have been checked. */
+#include "server/config/brand.h"
 #include "server/console/console_private.h"
 #include "server/console/console_routes.h"
 #include "storage/base/wipe.h"
@@ -66,14 +67,26 @@ static json_t *qr_code_json(const char *uri)
 	return rows;
 }
 
+/* Returns the name for g_free(). Apps take a colon for its end, even if it is encoded. */
+static char *escaped_issuer(const struct request *r)
+{
+	const struct visit *v = r->gate_state;
+	char *name = g_strdelimit(g_strdup(brand_name(console_config(v->console))), ":", ' ');
+	char *escaped = g_uri_escape_string(name, NULL, FALSE);
+
+	g_free(name);
+	return escaped;
+}
+
 static void answer_new_secret(struct request *r)
 {
+	char *issuer = escaped_issuer(r);
 	char secret[SECRET_CHARACTERS + 1],
 		*label = g_uri_escape_string(r->account_name, "@", FALSE);
 	struct buf uri = { 0 };
 
 	generate_text(secret, SECRET_CHARACTERS, SECRET_ALPHABET);
-	buf_printf(&uri, "otpauth://totp/Tidemark:%s?secret=%s&issuer=Tidemark", label, secret);
+	buf_printf(&uri, "otpauth://totp/%s:%s?secret=%s&issuer=%s", issuer, label, secret, issuer);
 	buf_putc(&uri, '\0');
 	request_json(r, HTTP_OK,
 		     json_pack("{s:s, s:s, s:o}", "secret", secret, "uri", uri.at, "qr_code",
@@ -81,6 +94,7 @@ static void answer_new_secret(struct request *r)
 	explicit_bzero(secret, sizeof(secret));
 	buf_wipe(&uri);
 	g_free(label);
+	g_free(issuer);
 }
 
 void me_begin_factor(struct account_routes *a, struct request *r)

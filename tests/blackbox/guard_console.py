@@ -1,10 +1,13 @@
 """guard_console.py: the rows of test_guards.py for the sign-ins of the web console."""
+from collections.abc import Iterator
+
 from guard_admin import ROUTES, method_and_path
 from guard_logins import (COMMAND, LoginRow, application_password, external_password,
                           master_password, password)
 from lib.authenticator import enroll
+from lib.client_setup import PROFILE
 from lib.consolec import Console
-from lib.guard_site import MASTER, OTHER_CUSTOMER, Row
+from lib.guard_site import BLOCK, ELSEWHERE, MASTER, OTHER_CUSTOMER, SEND_ONLY, Row, Site, User
 
 
 class ConsoleLogin(LoginRow):
@@ -63,7 +66,54 @@ class ConsoleWithoutAccount(Row):
         assert c.login(MASTER).get("/session")["role"] == "user"
 
 
+class AppleProfile(Row):
+    name = "console.listen-apple-profile"
+    sender = quota = history = "A profile changes no mail. It adds only an application password."
+    memory = ConsoleLogin.memory
+
+    def statuses(self, c: Console) -> list[int]:
+        body = {"name": "iPhone", "password": "pw"}
+        return [c.status("GET", PROFILE), c.status("POST", PROFILE, body)]
+
+    def signed_in(self, site: Site) -> tuple[User, Console]:
+        user = site.user()
+        return user, Console(site.server.ports["console"]).login(user.name)
+
+    def check_restriction(self, site: Site, restriction: object) -> None:
+        user, c = self.signed_in(site)
+        with site.restricted(user.name, restriction):
+            assert self.statuses(c) == [401, 401]
+
+    def blocked(self, site: Site) -> None:
+        self.check_restriction(site, BLOCK)
+
+    def networks(self, site: Site) -> None:
+        self.check_restriction(site, ELSEWHERE)
+
+    def login_scope(self, site: Site) -> None:
+        self.check_restriction(site, SEND_ONLY)
+
+    def reused_name(self, site: Site) -> None:
+        user, c = self.signed_in(site)
+        user.recreate()
+        assert self.statuses(c) == [401, 401]
+
+    def rights(self, site: Site) -> None:
+        """Only a session from the main password gets a new application password."""
+        c, login = Console(site.server.ports["console"]), application_password(site, site.user())
+        assert self.statuses(c) == [401, 401]
+        assert self.statuses(c.with_token(site.tokens["all"])) == [403, 403]
+        assert self.statuses(c.login(login.name, login.secret)) == [200, 403]
+
+    def full_disk(self, site: Site) -> Iterator[None]:
+        """A profile never has a password that was not stored."""
+        user, c = self.signed_in(site)
+        yield
+        stored = {(200, 200): 1, (200, 503): 0}[tuple(self.statuses(c))]
+        assert len(user.get()["app_passwords"]) == stored
+
+
 def rows():
     return [*(ConsoleLogin("console.listen", credential)
               for credential in (password, application_password, external_password)),
-            ConsoleLogin("console.tls", password), ConsoleWithoutAccount()]
+            ConsoleLogin("console.tls", password), ConsoleWithoutAccount(), AppleProfile()]

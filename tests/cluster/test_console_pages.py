@@ -13,8 +13,8 @@ from lib import consoles, imapc
 from lib.authenticator import Authenticator
 from lib.browser import Browser
 from lib.clusters import ROOT, Account
-from lib.consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
-                          open_as_operator, page_of, sign_in)
+from lib.consoles import (JARGON, PASSWORD, add_account, add_domain, connect, deliver, expunge,
+                          open_as, open_as_operator, page_of, sign_in)
 from lib.domain_keys import certificate, dkim_key, selectors
 from lib.guard_site import HAS_SIEVE, Site
 from lib.managesievec import Sieve
@@ -22,7 +22,6 @@ from lib.waiting import wait_until
 from tidemark.panels import PANELS
 
 MARKUP = "<img src=x onerror=alert(1)>"
-JARGON = r"(?i)expunge|\b(MTA|LMTP|UID|node|partition|relay|envelope|sieve)\b|queue ID"
 slow = pytest.mark.slow
 
 
@@ -203,7 +202,7 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     submit(browser, "Secure this account", {"Current password": password}, "Secure account")
     assert can_log_in(cluster, eva.name, secrets(browser)[0])
     browser.settle()
-    browser.click("Audit log")
+    browser.click("Account changes")
     browser.see(MARKUP, "stopped sharing", "secured their account")
     open_as_operator(browser, cluster, 3)
     browser.click("Audit log")
@@ -565,7 +564,7 @@ def test_the_operator_manages_a_domain(cluster, browser):
     submit(browser, "New token", {"Name": "panel"}, "Create token")
     token, = secrets(browser)
     browser.click("Sign out")
-    browser.click("Use a token instead")
+    browser.click("Other ways to sign in")
     browser.type(token)
     browser.press("Enter")
     browser.click("Domain")
@@ -669,7 +668,7 @@ def test_scopes_are_set_in_the_console(site, browser):
     submit(browser, "Change scope", {"Scope": "no-send"}, "Save")
     browser.see("Everything except sending")
     browser.go(page_of(user.name, "/password"))
-    for name, fields in ("phone", {}), ("printer", {"Scope": "send-only"}):
+    for name, fields in ("phone", {}), ("printer", {"Allowed use": "send-only"}):
         submit(browser, "New application password", {"Name": name, **fields}, "Create")
         assert secrets(browser)
     browser.see("Only sending (SMTP)")

@@ -9,6 +9,9 @@ from lib.clusters import Account
 
 PASSWORD = "correct horse battery"
 GB = 1 << 30
+# What the pages of a user must not contain.
+JARGON = (r"(?i)expunge|sieve|queue ID|master user|"
+          r"\b(MTA|LMTP|JMAP|SCRAM|UID|node|partition|relay|envelope|token|operator)\b")
 
 
 def url_of(cluster, node=1):

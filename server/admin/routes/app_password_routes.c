@@ -57,9 +57,9 @@ static void answer_app(struct request *r, void *data)
 	const struct app *app = data;
 
 	r->renewed = app->credentials;
-	request_json(r, HTTP_OK,
-		     json_pack("{s:s, s:s*}", "name", app->name, "password",
-			       app->password[0] == '\0' ? NULL : app->password));
+	request_gathered(r, HTTP_OK,
+			 json_pack("{s:s, s:s*}", "name", app->name, "password",
+				   app->password[0] == '\0' ? NULL : app->password));
 }
 
 /* A revocation ends all sessions. The owner's console session continues with the new credentials,

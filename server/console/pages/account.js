@@ -33,7 +33,7 @@ function settingsCard(account) {
       ]),
       [
         'Password',
-        account.password ? 'Stored in Tidemark' : 'No local password',
+        account.password ? 'Stored on this server' : 'No local password',
         edit('Change', 'password', action.setPassword),
       ],
       account.blocked == null
@@ -67,7 +67,7 @@ function settingsCard(account) {
 }
 
 export function coverage({ history, activity_since: since }) {
-  const start = `complete only since a node last started (${time(since)}).`;
+  const start = `complete only since a server last started (${time(since)}).`;
   return h(
     'p.hint',
     history

@@ -113,9 +113,18 @@ const PAGES = [
     staff: 'help',
     sections: [secureSection, reviewSection],
   },
-  { suffix: '/audit', label: 'Audit log', icon: 'list', staff: 'help', sections: [auditSection] },
+  {
+    suffix: '/audit',
+    label: 'Audit log',
+    ownLabel: 'Account changes',
+    icon: 'list',
+    staff: 'help',
+    sections: [auditSection],
+  },
   { suffix: '/client', label: 'Mail client setup', icon: 'mail', sections: [clientSetupSection] },
 ];
+
+const OWN_PAGES = PAGES.map(entry => ({ ...entry, label: entry.ownLabel ?? entry.label }));
 
 const tabs = () => PAGES.filter(({ staff }) => staff && may(staff));
 
@@ -144,7 +153,10 @@ const staffHeading = (account, current) => [
 // The menu of staff has only one entry for their own account.
 const ownHeading = ({ name }, current) =>
   may('accounts')
-    ? [heading('My account', { about: name }), tabBar(PAGES, current, tab => `#${ownPath(tab)}`)]
+    ? [
+        heading('My account', { about: name }),
+        tabBar(OWN_PAGES, current, tab => `#${ownPath(tab)}`),
+      ]
     : heading(current.label, { about: name });
 
 const pageOf = (entry, isOwn) => async page => {
@@ -160,4 +172,4 @@ export const staffAccountPages = () =>
   tabs().map(entry => [`/accounts/*${entry.suffix}`, pageOf(entry, false)]);
 
 export const ownAccountPages = () =>
-  PAGES.map(entry => [ownPath(entry), pageOf(entry, true), entry.label, entry.icon]);
+  OWN_PAGES.map(entry => [ownPath(entry), pageOf(entry, true), entry.label, entry.icon]);

@@ -6,6 +6,7 @@ import { sentence } from './dom.js';
 import { time } from './format.js';
 import { confirm } from './forms.js';
 import { button, card, facts } from './widgets.js';
+import { serviceName } from './wording.js';
 
 async function signOutEverywhere() {
   if (
@@ -23,8 +24,7 @@ export const thisBrowserCard = () =>
   card(
     'This browser',
     {
-      about:
-        'Other browsers appear as “Console” in the recent logins. If you do not recognize a login, secure your account on the Security page.',
+      about: `Other browsers appear as “${serviceName('console')}” in the recent logins. If you do not recognize a login, secure your account on the Security page.`,
       buttons: button('Sign out everywhere', signOutEverywhere, 'destructive'),
     },
     facts([['Signed in until', time(session.expires)]]),

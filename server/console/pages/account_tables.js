@@ -1,8 +1,10 @@
 // account_tables.js: the tables about an account, as `tidemark account show` prints them. Each
 // function takes the result of GET /accounts/NAME or GET /me.
+import { isCustomer } from './api.js';
 import { h, joined } from './dom.js';
 import { capitalized, counted, number, size, time } from './format.js';
 import { badge, bar, card, muted, table, tiles, usage } from './widgets.js';
+import { programName, serviceName } from './wording.js';
 
 const ROWS_AT_FIRST = 8;
 const LOGIN_FAILURES = {
@@ -31,8 +33,20 @@ const LOGIN_FAILURES = {
   malformed: 'The client sent an invalid request',
   cancelled: 'Canceled by the client',
 };
+// These replace the texts above for customers.
+const PLAIN_FAILURES = {
+  'needs-main-password': 'An application password cannot open this website',
+  'refused-elsewhere': 'The password was not accepted',
+  'other-server': 'The password could not be checked at that time',
+  scope: 'The account or application password is not allowed for this use',
+  'scram-no-verifier': 'The mail client must use the login method “Normal password”',
+  'scram-app-password':
+    'Wrong password, or the mail client must use the login method “Normal password”',
+  token: 'Single sign-on failed',
+  unavailable: 'The account was temporarily unavailable',
+};
 const DELIVERIES = {
-  error: 'Sieve script error',
+  error: 'Error in a filter',
   refused: 'Message rejected',
   discarded: 'Discarded a message from',
   redirected: 'Redirected (no local copy) to',
@@ -65,8 +79,11 @@ const HIDDEN_SHARES = {
   'not-subscribed': 'the guest is not subscribed',
 };
 
-const service = item => (item.service === 'console' ? 'Console' : item.service.toUpperCase());
-const client = item => [service(item), item.program && muted(' ', h('bdi', item.program))];
+const service = item => serviceName(item.service);
+const client = item => [
+  service(item),
+  item.program && muted(' ', h('bdi', programName(item.program))),
+];
 const latest = item => [
   time(item.last),
   item.times > 1 && muted(` (${number(item.times)} times)`),
@@ -129,9 +146,9 @@ export const sessionsCard = ({ sessions, more_sessions: more, isOwn }, buttons) 
     table(
       [
         ['Client', client],
-        ['IP address', each => each.address],
+        ['IP address', each => each.address, 'ip'],
         ['Since', each => time(each.since)],
-        !isOwn && ['Node', each => each.node, 'number'],
+        !isOwn && !isCustomer() && ['Node', each => each.node, 'number'],
       ],
       sessions,
       'No mail client is connected.',
@@ -146,7 +163,7 @@ export const loginsCard = ({ logins }) =>
     table(
       [
         ['Client', client],
-        ['IP address', each => each.address],
+        ['IP address', each => each.address, 'ip'],
         ['Last login', latest, 'wide'],
       ],
       logins,
@@ -162,14 +179,14 @@ export const failuresCard = ({ failures, name, isOwn }) =>
       each =>
         joined(
           [
-            LOGIN_FAILURES[each.what] ?? each.what,
+            (isCustomer() && PLAIN_FAILURES[each.what]) || (LOGIN_FAILURES[each.what] ?? each.what),
             (each.tried !== name && each.tried) || (!isOwn && each.detail),
           ],
           ': ',
         ),
     ],
     ['Client', client],
-    ['IP address', each => each.address],
+    ['IP address', each => each.address, 'ip'],
     ['Last attempt', latest, 'wide'],
   ]);
 
@@ -202,7 +219,7 @@ export const otherCards = account => [
         each.program ||
         (each.service === 'rule' ? 'The folder’s retention rule' : service(each) || 'Not recorded'),
     ],
-    ['IP address', each => each.address],
+    ['IP address', each => each.address, 'ip'],
     ['Last', each => time(each.last)],
   ]),
   section('Shared by other users', account.shared_by_others, [
@@ -225,7 +242,7 @@ export const trafficCard = account =>
         each.slowed > 0 && badge(`Throttled ${counted(each.slowed, 'time')}`, 'warn'),
       ],
     ],
-    ['Node', each => each.node, 'number'],
+    !isCustomer() && ['Node', each => each.node, 'number'],
     [
       'Commands',
       each => [

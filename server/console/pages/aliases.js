@@ -45,7 +45,7 @@ const deleteAlias = alias =>
   changed(
     confirm(
       'Delete this alias?',
-      sentence`Mail for ${alias.name} is no longer delivered to ${alias.targets.join(', ')}.`,
+      sentence`Mail for ${alias.name} is no longer delivered to ${alias.targets}.`,
       'Delete alias',
       () => remove(path`aliases/${alias.name}`),
     ),

@@ -29,6 +29,7 @@ export let session = null;
 export const events = new EventTarget();
 
 export const may = permission => PERMISSIONS[permission].includes(session?.role);
+export const isCustomer = () => ['user', 'domain-admin'].includes(session?.role);
 
 // `notice` explains on the sign-in page why the session has ended.
 export function setSession(value, notice = '') {
@@ -65,6 +66,15 @@ export const domainLink = name => `#/domains/${encodeURIComponent(name)}`;
 const asSentence = text =>
   text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.');
 
+// An account with a role gets the refusals of a token with the same rights.
+function reworded(reason) {
+  const text = session?.account ? reason.replace(/^this token /, 'your role ') : reason;
+  if (!isCustomer()) return text;
+  return text
+    .replace(/^not available until all nodes .*/, 'not available during a server upgrade')
+    .replace(/^the disk is full/, 'the server cannot save changes at the moment');
+}
+
 // Resolves to the JSON of the response. A rejection has a `message` for users, that JSON as
 // `result`, and the HTTP `status`, which is 0 if the server did not respond.
 export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS) {
@@ -99,9 +109,7 @@ export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS)
   if (result?.must_enroll && session && !session.must_enroll)
     setSession({ ...session, must_enroll: true });
   const reason = result?.error ?? `the request failed with status ${response.status}`;
-  // An account with a role gets the refusals of a token with the same rights.
-  const message = session?.account ? reason.replace(/^this token /, 'your role ') : reason;
-  throw Object.assign(new Error(asSentence(message)), { status: response.status, result });
+  throw Object.assign(new Error(asSentence(reworded(reason))), { status: response.status, result });
 }
 
 export const get = (url, timeout) => request('GET', url, undefined, timeout);

@@ -5,6 +5,7 @@ import { time } from './format.js';
 import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
 import { changed, refresh } from './router.js';
 import { button, card, rowButton, table } from './widgets.js';
+import { personName } from './wording.js';
 
 async function create({ base, name }) {
   let made;
@@ -14,7 +15,7 @@ async function create({ base, name }) {
         required: true,
         hint: 'The device or application that will use it, such as “phone”.',
       }),
-      field('scope', 'Scope', {
+      field('scope', 'Allowed use', {
         value: 'all',
         options: Object.entries(SCOPES),
         parse: scope => (scope === 'all' ? undefined : scope), // Older nodes refuse the key.
@@ -60,9 +61,9 @@ export function appPasswordsSection(account) {
     table(
       [
         ['Name', each => each.name],
-        ['Scope', each => SCOPES[each.scope ?? 'all']],
+        ['Allowed use', each => SCOPES[each.scope ?? 'all']],
         ['Created', each => time(each.created)],
-        ['Created by', each => each.created_by ?? 'Not recorded'],
+        ['Created by', each => personName(each.created_by)],
         ['Last used', each => time(each.last_used)],
         mayChange && [
           '',

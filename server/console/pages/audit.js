@@ -1,10 +1,14 @@
 // audit.js: the audit log of an account, of a domain, or of the whole server.
 import { get, may, query, session } from './api.js';
-import { fill, h } from './dom.js';
+import { helpDesk } from './brand.js';
+import { fill, h, keepAddresses } from './dom.js';
 import { now, time } from './format.js';
 import { button, card, deferred, heading, notice, table } from './widgets.js';
+import { entryText } from './wording.js';
 
 const RECENT_SECONDS = 30 * 86400;
+
+const sentenceOf = entry => keepAddresses(entryText(entry));
 
 // Returns the newest entries, with a button that adds older ones.
 const entryList = (url, parameters, whenEmpty) =>
@@ -16,7 +20,7 @@ const entryList = (url, parameters, whenEmpty) =>
       entries.push(...page.entries);
       const fields = [
         ['When', entry => time(entry.time), 'short'],
-        ['What happened', entry => entry.text, 'wide'],
+        ['What happened', sentenceOf, 'wide'],
         entries.some(entry => entry.address) && ['From', entry => entry.address, 'short'],
       ];
       const older = button('Show older entries', () => load(page.next));
@@ -28,7 +32,7 @@ const entryList = (url, parameters, whenEmpty) =>
     };
     return load().catch(error => {
       if (error.status !== 409) throw error;
-      return table([], [], 'Recording begins when the upgrade of this server is finalized.');
+      return table([], [], 'Recording begins when the upgrade of this server is complete.');
     });
   });
 
@@ -46,7 +50,7 @@ export const auditPage = () => [
 export const auditSection = account =>
   logCard(
     `${account.base}/audit`,
-    'Who changed this account, viewed the subjects of its messages, or logged in as a master user. Changes made in a mail client are not listed.',
+    'Who changed this account, viewed the subjects of its messages, or logged in to it as an administrator. Changes made in a mail client are not listed.',
   );
 
 export const resetsSection = account =>
@@ -66,7 +70,7 @@ export async function recentResetSection(account) {
     notice(
       'info',
       time(entry.time),
-      h('p', entry.text, ' If you did not expect this, contact your administrator.'),
+      h('p', sentenceOf(entry), ' If you did not expect this, contact ', helpDesk(), '.'),
     )
   );
 }

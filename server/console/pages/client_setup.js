@@ -1,5 +1,7 @@
 // client_setup.js: the settings that users enter in their mail clients (account_pages.js).
 import { get } from './api.js';
+import { appleProfileCard } from './apple_profile.js';
+import { helpDesk } from './brand.js';
 import { h } from './dom.js';
 import { card, columns, copyButton, empty, facts } from './widgets.js';
 
@@ -29,9 +31,10 @@ export async function clientSetupSection(account) {
     );
   };
   return [
+    servers.some(server => server.protocol === 'imap') && appleProfileCard(account),
     h(
       'p',
-      'Enter these settings in Thunderbird, Outlook, Apple Mail or the mail app of your phone.',
+      'In Thunderbird, Outlook and other mail clients, begin with your address and password. If the client asks for more, enter these settings.',
     ),
     card(
       'Login',
@@ -52,10 +55,11 @@ export async function clientSetupSection(account) {
       ? columns(Object.keys(SERVERS).map(serverCard))
       : h(
           'section.card',
-          empty(
-            'This server publishes no settings for mail clients.',
-            'Ask your administrator for them.',
-          ),
+          empty('This server publishes no settings for mail clients.', [
+            'Ask ',
+            helpDesk(),
+            ' for them.',
+          ]),
         ),
   ];
 }

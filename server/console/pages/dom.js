@@ -38,10 +38,15 @@ export function h(selector, ...children) {
 }
 
 // A template tag for sentences with names in them. Each name is emphasized and isolated, so that a
-// right-to-left name does not reorder the words around it.
+// right-to-left name does not reorder the words around it. An array becomes a list of names.
 export function sentence(parts, ...names) {
-  return parts.map((part, i) => [part, i < names.length && h('bdi.name', names[i])]);
+  const list = value => joined([value].flat().map(name => h('bdi.name', name)), ', ');
+  return parts.map((part, i) => [part, i < names.length && list(names[i])]);
 }
+
+// Returns a sentence from the server, in which no mail address breaks at a hyphen.
+export const keepAddresses = text =>
+  text.split(/(\s+)/).map(word => (word.includes('@') ? h('span.address', word) : word));
 
 // Returns the items with a separator between them, without the empty ones.
 export function joined(items, separator) {
@@ -62,6 +67,7 @@ const ICONS = {
   reply: 'M9 6l-6 5 6 5M3 11h11q7 0 7 8',
   forward: 'M15 6l6 5-6 5M21 11H10q-7 0-7 8',
   home: 'M4 11l8-7 8 7v9H4zM10 20v-6h4v6',
+  help: 'M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0M9.5 9.5a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.7M12 17h.01',
   mail: 'M3 5h18v14H3zM3 7l9 6 9-6',
 };
 

@@ -189,13 +189,14 @@ export function confirm(title, consequence, submitLabel, submit, typed) {
   });
 }
 
-// Shows values that cannot be displayed again. `secrets` are [label, value].
-export function reveal(title, about, secrets) {
+// Shows values that cannot be displayed again. `secrets` are [label, value], and `more` follows.
+export function reveal(title, about, secrets, more) {
   return openDialog(title, close =>
     h(
       'div.stack',
       h('p', about),
       secrets.map(([label, value]) => h('div.field', h('span.label', label), copyable(value))),
+      more,
       actions(button('Done', close, 'primary')),
     ),
   );

@@ -1,5 +1,6 @@
 // forwarding.js: the sections about the forwarding of an account's mail (account_pages.js).
-import { accountLink, may, put, remove, session } from './api.js';
+import { accountLink, isCustomer, may, put, remove, session } from './api.js';
+import { helpDesk } from './brand.js';
 import { h, sentence } from './dom.js';
 import { parseList, time } from './format.js';
 import { confirm, field, form } from './forms.js';
@@ -36,14 +37,14 @@ const stop = ({ base, forwarding }) =>
   changed(
     confirm(
       'Stop forwarding?',
-      sentence`New messages stay in this account, and are no longer sent to ${forwarding.to.join(', ')}.`,
+      sentence`New messages stay in this account, and are no longer sent to ${forwarding.to}.`,
       'Stop forwarding',
       () => remove(`${base}/forwarding`),
     ),
     'Forwarding is off.',
   );
 
-function problemNotice({ isOwn, forwarding: { available, why, to, last_failure: failed } }) {
+function problemNotice({ forwarding: { available, why, to, last_failure: failed } }) {
   if (!available)
     return notice(
       'warn',
@@ -51,7 +52,7 @@ function problemNotice({ isOwn, forwarding: { available, why, to, last_failure: 
       h(
         'p',
         'All messages stay in this account. ',
-        isOwn ? 'Ask your administrator to enable forwarding.' : `The reason is that ${why}.`,
+        isCustomer() ? ['Ask ', helpDesk(), ' to enable forwarding.'] : `The reason is that ${why}.`,
       ),
     );
   return (
@@ -89,7 +90,7 @@ export function forwardingSection(account) {
         ? forwardingForm(account)
         : isOn &&
             facts([
-              ['Forward to', to.join(', ')],
+              ['Forward to', sentence`${to}`],
               ['Copy in this account', keepsCopy ? 'Yes' : 'No'],
             ]),
     ),
@@ -107,7 +108,7 @@ export const forwardingNotice = ({ name, isOwn, forwarding, paused, pause_forwar
     '',
     h(
       'p',
-      sentence`Incoming mail is forwarded to ${forwarding.to.join(', ')}`,
+      sentence`Incoming mail is forwarded to ${forwarding.to}`,
       forwarding.keep_copy ? '. ' : ', and no copy is kept. ',
       h('a', { href: isOwn ? '#/me/forwarding' : accountLink(name, '/forwarding') }, 'Review'),
     ),

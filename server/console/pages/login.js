@@ -1,11 +1,9 @@
 // login.js: the sign-in page.
 import { post, setSession } from './api.js';
+import { brandHeader, helpDesk } from './brand.js';
 import { fill, h } from './dom.js';
 import { codeField, field, form } from './forms.js';
 import { button, notice } from './widgets.js';
-
-export const brand = more =>
-  h('div.brand', h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), 'Tidemark', more);
 
 const signIn = async values => setSession(await post('session', values));
 
@@ -48,31 +46,37 @@ function loginForm(isToken, askForCode) {
   });
 }
 
+const whomToAsk = question => h('p.muted', question, ' Ask ', helpDesk(), '.');
+
 // `reason` explains why the previous session has ended, and may be empty.
 export function loginPage(reason) {
-  const panel = h('section.card.stack');
+  const panel = h('div.stack');
+  const draw = (title, content, ...below) =>
+    fill(panel, h('section.card.stack', h('h1', title), h('div', content)), below);
+  const focus = element => element.querySelector('input').focus();
+  const link = (label, next) => button(label, () => focus(next()), 'quiet.small');
   const askForCode = credentials =>
-    fill(
-      panel,
-      h('h1', 'Second factor'),
-      h('div', codeForm(credentials)),
-      button('Back', () => draw(false).querySelector('input').focus()),
-    )
-      .querySelector('input')
-      .focus();
-  const draw = isToken =>
-    fill(
-      panel,
-      h('h1', 'Sign in'),
-      h('div', loginForm(isToken, askForCode)),
-      button(isToken ? 'Use a password instead' : 'Use a token instead', () =>
-        draw(!isToken).querySelector('input').focus(),
+    focus(
+      draw(
+        'Enter your code',
+        codeForm(credentials),
+        whomToAsk('Lost your phone and your recovery codes?'),
+        link('Back', askForPassword),
       ),
+    );
+  const askForToken = () =>
+    draw('Sign in with a token', loginForm(true), link('Use a password instead', askForPassword));
+  const askForPassword = () =>
+    draw(
+      'Sign in',
+      loginForm(false, askForCode),
+      whomToAsk('Forgot your password?'),
+      link('Other ways to sign in', askForToken),
     );
   return h(
     'main.login',
-    brand(),
+    brandHeader(),
     reason && h('div', { role: 'alert' }, notice('info', '', reason)),
-    draw(false),
+    askForPassword(),
   );
 }

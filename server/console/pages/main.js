@@ -3,14 +3,26 @@
 import { ownAccountPages, staffAccountPages } from './account_pages.js';
 import { accountsPage, mailSearchPage } from './accounts.js';
 import { aliasesPage } from './aliases.js';
-import { ROLES, domainLink, events, get, may, post, remove, session, setSession } from './api.js';
+import {
+  ROLES,
+  domainLink,
+  events,
+  get,
+  isCustomer,
+  may,
+  post,
+  remove,
+  session,
+  setSession,
+} from './api.js';
 import { auditPage } from './audit.js';
+import { brandHeader, helpLink, loadBrand, setTitle } from './brand.js';
 import { clusterPage, otherConsoles } from './cluster.js';
 import { fill, h, icon, joined } from './dom.js';
 import { domainPage } from './domain.js';
 import { domainsPage } from './domains.js';
 import { clock, now } from './format.js';
-import { brand, loginPage } from './login.js';
+import { loginPage } from './login.js';
 import { currentPath, findPage, mount, refresh, show } from './router.js';
 import { enrollmentPage } from './second_factor.js';
 import { tokensPage } from './tokens.js';
@@ -67,7 +79,7 @@ function showFrame() {
     '',
     { 'aria-expanded': 'false' },
   );
-  const onclick = ({ target }) => target.closest('a')?.hash === location.hash && navigate();
+  const onclick = ({ target }) => target.closest('a')?.href === location.href && navigate();
   fill(
     app,
     button('Skip to content', () => main.focus(), 'skip'),
@@ -75,7 +87,7 @@ function showFrame() {
       'div.frame',
       h(
         'aside.sidebar',
-        brand(toggle),
+        brandHeader(toggle),
         h(
           'nav.menu',
           { 'aria-label': 'Main', onclick },
@@ -83,6 +95,7 @@ function showFrame() {
           admin.length > 0 && own.length > 0
             ? h('a', { href: `#${OWN_START}` }, icon('home'), 'My account')
             : menuLinks(own),
+          helpLink(icon('help'), 'Help'),
         ),
         h(
           'div.identity',
@@ -116,7 +129,7 @@ function navigate() {
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
   if (location.hash.startsWith('#token=')) return signInWithLink();
   if (!session) return undefined;
-  const links = [...app.querySelectorAll('nav.menu a')];
+  const links = [...app.querySelectorAll('nav.menu a[href^="#"]')];
   if (['', '/'].includes(currentPath())) history.replaceState(null, '', links[0].hash);
   let here = currentPath().replace(/^\/accounts\/.+\/mail$/, '/mail');
   if (here.startsWith('/me/') && !links.some(link => link.hash === `#${here}`)) here = OWN_START;
@@ -132,30 +145,38 @@ function onSession({ detail: reason }) {
   if (session) return showFrame();
   mount(null);
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
-  document.title = 'Sign in – Tidemark';
+  setTitle('Sign in');
   return fill(app, loginPage(reason)).querySelector('input').focus();
+}
+
+const plainOfflineNotice = () =>
+  notice(
+    'bad',
+    `No connection since ${clock(now())}`,
+    h('p', 'This page is out of date, and reconnects by itself.'),
+  );
+
+function offlineNotice() {
+  const others = otherConsoles().map(node =>
+    h('a', { href: new URL(location.hash, node.console) }, `node ${node.id}`),
+  );
+  return notice(
+    'bad',
+    `No response from node ${session.node}, which serves this page, since ${clock(now())}`,
+    h(
+      'p',
+      'The node is down, or your connection is interrupted. This page is out of date, and reconnects by itself. ',
+      others.length > 0
+        ? ['Continue on ', joined(others, ' or '), '.']
+        : 'In a cluster, you can open the console of another node.',
+    ),
+  );
 }
 
 // Shows a notice from the first request without a response until the node responds again.
 async function onReachable({ detail: isReachable }) {
   if (isReachable || !session || offline.hasChildNodes()) return;
-  const others = otherConsoles().map(node =>
-    h('a', { href: new URL(location.hash, node.console) }, `node ${node.id}`),
-  );
-  fill(
-    offline,
-    notice(
-      'bad',
-      `No response from node ${session.node}, which serves this page, since ${clock(now())}`,
-      h(
-        'p',
-        'The node is down, or your connection is interrupted. This page is out of date, and reconnects by itself. ',
-        others.length > 0
-          ? ['Continue on ', joined(others, ' or '), '.']
-          : 'In a cluster, you can open the console of another node.',
-      ),
-    ),
-  );
+  fill(offline, isCustomer() ? plainOfflineNotice() : offlineNotice());
   while (
     await get('session', PROBE_MILLISECONDS).then(
       () => false,
@@ -187,6 +208,7 @@ async function start() {
   }
 }
 
+await loadBrand();
 events.addEventListener('session', onSession);
 events.addEventListener('reachable', onReachable);
 addEventListener('hashchange', navigate);

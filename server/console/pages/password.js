@@ -1,10 +1,12 @@
 // password.js: the section with an account's main password (account_pages.js).
 import { setPassword } from './account_actions.js';
 import { put, session, setSession } from './api.js';
+import { helpDesk } from './brand.js';
 import { h } from './dom.js';
 import { time } from './format.js';
 import { field, form } from './forms.js';
 import { button, card, facts, notice } from './widgets.js';
+import { personName } from './wording.js';
 
 function passwordForm() {
   const least = session.min_password_length;
@@ -47,20 +49,20 @@ function passwordForm() {
 function ownPasswordCard() {
   const reason = session.app_password
     ? 'You signed in with an application password. Sign in with your main password to make changes here.'
-    : 'Another server checks your password, so you cannot change it here. Ask your administrator where to change it.';
+    : ['Your password cannot be changed here. Ask ', helpDesk(), ' where to change it.'];
   return session.can_change_password
     ? card(
         'Change your password',
         { about: 'This signs you out everywhere. Application passwords stay valid.' },
         passwordForm(),
       )
-    : notice('info', '', reason);
+    : notice('info', '', h('p', reason));
 }
 
 const passwordFacts = account =>
   facts([
     account.password && ['Set', account.password_set ? time(account.password_set) : 'Not recorded'],
-    account.password && ['Set by', account.password_set_by ?? 'Not recorded'],
+    account.password && ['Set by', personName(account.password_set_by)],
     [
       'Last used',
       account.password_last_used || account.password_set
@@ -75,7 +77,7 @@ export const passwordSection = account =>
     : card(
         'Password',
         {
-          about: account.password ? 'Stored in Tidemark.' : 'The account has no local password.',
+          about: account.password ? 'Stored on this server.' : 'The account has no local password.',
           buttons: account.mayChange && button('Change password', () => setPassword(account)),
         },
         passwordFacts(account),

@@ -4,6 +4,7 @@
 // A page is an async function that returns its content. It gets { name, parameters, signal }:
 // the name in its path, its query parameters, and a signal that aborts when the page is replaced.
 import { query } from './api.js';
+import { setTitle } from './brand.js';
 import { fill, h } from './dom.js';
 import { empty, failure, heading, loading, pendingParts, toast } from './widgets.js';
 
@@ -74,7 +75,7 @@ async function render(isRefresh) {
   if (signal.aborted) return;
   fill(element, content).classList.remove('stale');
   const title = element.querySelector('h1');
-  document.title = `${title.textContent} – Tidemark`;
+  setTitle(title.textContent);
   const target = isRefresh
     ? [...element.querySelectorAll('button')].find(each => labelOf(each) === focused)
     : element.querySelector('[autofocus]');

@@ -58,7 +58,7 @@ async function enroll() {
         'Your password will stop working in mail clients',
         h(
           'p',
-          'Each mail client, including webmail, will need an application password, unless it signs in with OAuth. You create these on the page “Passwords”. They will no longer open this console.',
+          'Each mail client, including webmail, will need an application password, unless it uses single sign-on. You create these on the page “Passwords”. They will no longer open this website.',
         ),
       ),
       ownPasswordField(),
@@ -136,7 +136,7 @@ export function secondFactorSection(account) {
     'Second factor',
     {
       about:
-        'With a second factor, signing in here also takes a code from an authenticator app, and mail clients need application passwords or OAuth.',
+        'With a second factor, signing in here also takes a code from an authenticator app, and mail clients need application passwords or single sign-on.',
       buttons: buttonsFor(account),
     },
     facts([

@@ -167,8 +167,8 @@ const signatureRow = (base, { id, email, text, html, changed: changedAt }) => [
 const identityRow = (base, { id, email, bcc, reply_to: replyTo, changed: changedAt }) => [
   setting(sentence`Mail sent as ${email}`, changedAt),
   [
-    bcc.length > 0 && h('div', sentence`Hidden copies go to ${bcc.join(', ')}`),
-    replyTo.length > 0 && h('div', sentence`Replies go to ${replyTo.join(', ')}`),
+    bcc.length > 0 && h('div', sentence`Hidden copies go to ${bcc}`),
+    replyTo.length > 0 && h('div', sentence`Replies go to ${replyTo}`),
   ],
   removal('Remove', `Bcc and Reply-To of ${email}`, 'The name and signature are kept.', () =>
     remove(`${base}/identity-addresses${item(id)}`),
@@ -190,7 +190,7 @@ function findings(account, review) {
   return [
     review.forwarding.length > 0 && [
       setting('Forwarding', review.forwarding_changed, isPaused('forwarding')),
-      sentence`Forwards mail to ${review.forwarding.join(', ')}`,
+      sentence`Forwards mail to ${review.forwarding}`,
       actions(
         isPaused('forwarding') &&
           confirmation('forwarding', 'New mail is forwarded again.', `${base}/pauses/forwarding`),
@@ -234,7 +234,7 @@ async function reviewTable(account) {
     table(
       [
         ['Setting', row => row[0]],
-        ['Details', row => row[1]],
+        ['Details', row => row[1], 'wide'],
         account.mayChange && ['', row => row[2], 'buttons'],
       ],
       findings(account, review),

@@ -1,8 +1,9 @@
 // trace.js: "Where is my mail?": the timeline of each message of an account, and how to restore it.
 import { keepDeletedButton } from './account.js';
 import { deliveriesCard } from './account_tables.js';
-import { get, post, query } from './api.js';
-import { h, joined, sentence } from './dom.js';
+import { get, isCustomer, post, query } from './api.js';
+import { helpDesk } from './brand.js';
+import { h, joined, keepAddresses, sentence } from './dom.js';
 import { capitalized, counted, now, number, size, time } from './format.js';
 import { ask } from './forms.js';
 import { changed, refresh } from './router.js';
@@ -38,7 +39,11 @@ const timeline = steps =>
       h(
         `li.${wasSent(step) ? 'info' : (STEP_TONES[step.what] ?? '')}`,
         h('time', time(step.when)),
-        h('div', h('p', capitalized(step.text)), step.by && h('p.muted', `by ${step.by}`)),
+        h(
+          'div',
+          h('p', keepAddresses(capitalized(step.text))),
+          step.by && h('p.muted', keepAddresses(`by ${step.by}`)),
+        ),
       ),
     ),
   );
@@ -149,7 +154,7 @@ function messageCard(account, message) {
   return element;
 }
 
-function nothingFound({ isOwn }, { search, days }, { since }) {
+function nothingFound({ search, days }, { since }) {
   if (!since)
     return empty(
       'This account has no history yet.',
@@ -160,11 +165,12 @@ function nothingFound({ isOwn }, { search, days }, { since }) {
     `The history of this account begins: ${time(since)}.`,
     days
       ? 'Try a longer period.'
-      : search &&
-          'Try fewer words or the sender’s address. If the message is still not found, ' +
-            (isOwn
-              ? 'ask the sender whether it came back, or ask your administrator.'
-              : 'check in the mail server’s log whether it was delivered to this account.'),
+      : search && [
+          'Try fewer words or the sender’s address. If the message is still not found, ',
+          isCustomer()
+            ? ['ask the sender whether it came back, or ask ', helpDesk(), '.']
+            : 'check in the mail server’s log whether it was delivered to this account.',
+        ],
   );
 }
 
@@ -180,7 +186,7 @@ async function results(account, state, showMore) {
   return h(
     'div.stack',
     messages.length === 0
-      ? h('section.card', nothingFound(account, state, trace))
+      ? h('section.card', nothingFound(state, trace))
       : h(
           'div.summary',
           h(

@@ -1,6 +1,7 @@
 // vacation.js: the vacation reply. The form has days in the browser's time zone, and the
 // server stores the first moment of the period and the first moment after it.
-import { get, put } from './api.js';
+import { get, isCustomer, put } from './api.js';
+import { helpDesk } from './brand.js';
 import { h } from './dom.js';
 import { field, form } from './forms.js';
 import { changed } from './router.js';
@@ -90,8 +91,8 @@ export async function vacationSection(account) {
         'This server does not send vacation replies',
         h(
           'p',
-          account.isOwn
-            ? 'Ask your administrator to enable them.'
+          isCustomer()
+            ? ['Ask ', helpDesk(), ' to enable them.']
             : 'It needs the options sieve.enabled and sending.relay, and the package dovecot-sieve.',
         ),
       ),

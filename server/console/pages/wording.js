@@ -1,0 +1,60 @@
+// wording.js: the API's terms in the words of the reader. The operator's staff sees tokens and
+// protocols by name. Customers, who are users and domain administrators, get plain words.
+import { isCustomer, session } from './api.js';
+import { brand } from './brand.js';
+import { capitalized, size } from './format.js';
+
+// [for staff, for customers]
+const SERVICES = {
+  console: ['Console', 'This website'],
+  imap: ['IMAP', 'Mail client (IMAP)'],
+  pop3: ['POP3', 'Mail client (POP3)'],
+  smtp: ['SMTP', 'Mail client (sending)'],
+  jmap: ['JMAP', 'Webmail or mail client'],
+  sieve: ['ManageSieve', 'Filter editor'],
+  managesieve: ['ManageSieve', 'Filter editor'],
+  lmtp: ['LMTP', 'Incoming mail'],
+};
+// How the API names those who have acted without an account.
+const NO_ACCOUNT = /^the (token .|server's operator$)/;
+// [pattern, replacement] for an entry of the audit log, after its subject.
+const PLAIN_ENTRIES = [
+  [/^ \((operator|master user)\)/, ' (administrator)'],
+  [/^( \(administrator\) logged in to \S+) by \w+/, '$1'],
+  [
+    /( changed the quota of \S+ \(.*?storage: )(\d+)/,
+    (_, start, bytes) => start + size(Number(bytes)),
+  ],
+  [/ the role domain-admin\./, ' the role of domain administrator.'],
+];
+
+export const serviceName = service =>
+  SERVICES[service]?.[Number(isCustomer())] ?? service.toUpperCase();
+
+// The API reports the login of a master user in place of a client's name.
+export const programName = program =>
+  isCustomer() ? program.replace(/^master user /, 'administrator ') : program;
+
+// Returns who has set a password, for a `by` of the API.
+export function personName(by) {
+  if (by == null) return 'Not recorded';
+  return isCustomer() && NO_ACCOUNT.test(by) ? 'An administrator' : by;
+}
+
+// A domain's administrators know the names of its tokens.
+function subjectOf({ by, role }) {
+  if (!NO_ACCOUNT.test(by)) return by;
+  if (role !== 'domain-admin')
+    return brand.name ? `An administrator of ${brand.name}` : 'An administrator';
+  return session.role === role ? capitalized(by) : 'An administrator of your domain';
+}
+
+// Returns the sentence of an entry of the audit log, which begins with its `by`.
+export function entryText(entry) {
+  if (!isCustomer()) return entry.text;
+  const rest = entry.text.slice(entry.by?.length ?? 0);
+  return (
+    (entry.by ? subjectOf(entry) : '') +
+    PLAIN_ENTRIES.reduce((text, [pattern, plain]) => text.replace(pattern, plain), rest)
+  );
+}

@@ -1,0 +1,143 @@
+"""The web console as a hoster's customer sees it on a phone: the brand, plain words, and addresses
+that stay whole."""
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from lib import imapc
+from lib.authenticator import enroll
+from lib.browser import Browser
+from lib.client_setup import mail_payload
+from lib.consolec import Console
+from lib.consoles import JARGON, sign_in
+from lib.guard_site import HAS_SIEVE, MASTER, Site
+from lib.managesievec import Sieve
+from lib.waiting import wait_until
+
+NAME, HELP = "<b>Harbor</b> Mail", "https://help.example/#/me/storage"
+LOGO = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 1"><circle r="1"/></svg>'
+# Returns the words of the page that continue on another line.
+BROKEN_WORDS = r"""() => {
+  const texts = document.createTreeWalker(document.querySelector('main'), NodeFilter.SHOW_TEXT);
+  const broken = [], range = new Range();
+  while (texts.nextNode()) {
+    for (const word of texts.currentNode.data.matchAll(/\S*@\S*|\w+/g)) {
+      range.setStart(texts.currentNode, word.index);
+      range.setEnd(texts.currentNode, word.index + word[0].length);
+      if (range.getClientRects().length > 1) broken.push(word[0]);
+    }
+  }
+  return broken;
+}"""
+# Returns the colors of a button's text and background, and of a link and the page.
+COLORS = """() => {
+  const style = selector => getComputedStyle(document.querySelector(selector));
+  return [style('.primary').color, style('.primary').backgroundColor, style('main a').color,
+          style('body').backgroundColor];
+}"""
+
+
+@pytest.fixture(scope="module")
+def site() -> Iterator[Site]:
+    site = Site()
+    Path(site.server.path("logo.svg")).write_text(LOGO)
+    yield site
+    site.close()
+
+
+@pytest.fixture
+def phone(tmp_path: Path) -> Iterator[Browser]:
+    with Browser(tmp_path) as browser:
+        browser.emulate(360)
+        yield browser
+        assert browser.errors == []
+
+
+def brand(site: Site, color: str = "#ffee00") -> str:
+    return 'brand: {name: "%s", help-url: "%s", color: "%s", logo: "%s"}\n' % (
+        NAME, HELP, color, site.server.path("logo.svg"))
+
+
+def open_sign_in(phone: Browser, site: Site) -> None:
+    phone.open("http://%s:%d/" % site.address("console"))
+    phone.see("Forgot your password?")
+
+
+def contrast(*colors: str) -> float:
+    """As WCAG 2 defines it."""
+    def level(color: str) -> float:
+        parts = [int(part) / 255 for part in re.findall(r"\d+", color)]
+        linear = [x / 12.92 if x <= 0.04045 else ((x + 0.055) / 1.055) ** 2.4 for x in parts]
+        return 0.05 + sum(x * weight for x, weight in zip(linear, (0.2126, 0.7152, 0.0722)))
+    return max(map(level, colors)) / min(map(level, colors))
+
+
+def is_readable(phone: Browser) -> bool:
+    colors = phone.run(COLORS)
+    return min(contrast(*colors[:2]), contrast(*colors[2:])) >= 4.5
+
+
+@pytest.mark.ci
+@pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
+def test_a_customer_sees_the_brand_and_plain_words(site: Site, phone: Browser) -> None:
+    user, panel = site.user(), Console(site.server.ports["console"]).with_token(site.tokens["all"])
+    panel.call("PUT", user.page, {"password": "pw"})
+    panel.call("PUT", user.page + "/quota", {"storage": 1 << 30})
+    panel.call("POST", user.page + "/app-passwords", {"name": "tablet"})
+    user.put("/forwarding", {"to": ["a@b.example", "someone@mail-drop.example"]})
+    for login in user.name, user.name + "*" + MASTER:
+        site.keep(Sieve(*site.address("sieve"))).login(login, "pw")
+    wait_until(lambda: "by sieve" in str(user.get("/audit")))
+    with site.reloaded_with(brand(site)):
+        open_sign_in(phone, site)
+    phone.see("Ask " + NAME)
+    assert "token" not in phone.text() and is_readable(phone)
+    assert phone.run("() => [document.title, document.querySelector('main a').href]") == [
+        "Sign in – " + NAME, HELP]
+    phone.until("() => document.querySelector('.brand img').width === 56")
+    sign_in(phone, user.name, "pw")
+    phone.see("An administrator of " + NAME)
+    for page, text in (("audit", "storage: 1 GB"), ("password", "tablet"),
+                       ("sessions", "Filter editor"), ("security", "mail-drop")):
+        phone.go("#/me/" + page)
+        phone.see(text)
+        phone.settle()
+        assert not re.search(JARGON, phone.text()), page
+        assert phone.run(BROKEN_WORDS) == [], page
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("color", ["#ffffff", "#000000", "#ff0000", "#0000ff", "#808080"])
+def test_every_color_is_readable_in_both_themes(site: Site, phone: Browser, color: str) -> None:
+    with site.reloaded_with(brand(site, color)):
+        open_sign_in(phone, site)
+    for scheme in "light", "dark", "light":
+        phone.emulate(360, scheme=scheme)
+        wait_until(lambda: is_readable(phone))
+        red, _, blue = map(int, re.findall(r"\d+", phone.run(COLORS)[1]))
+        assert (red > blue) == (color == "#ff0000")
+
+
+@pytest.mark.slow
+def test_a_phone_is_set_up_with_a_second_factor(site: Site, phone: Browser, tmp_path: Path) -> None:
+    user = site.user()
+    app = enroll(Console(site.server.ports["console"]).login(user.name))
+    phone.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(tmp_path))
+    open_sign_in(phone, site)
+    sign_in(phone, user.name, "pw")
+    phone.see("Lost your phone and your recovery codes? Ask your administrator.")
+    phone.fill("Code", app.recovery_codes[0])
+    phone.press("Enter")
+    phone.click("Menu")
+    phone.click("Mail client setup")
+    phone.click("Profile with a password")
+    phone.fill("Name of the device", "iPhone")
+    phone.fill("Your password", "pw")
+    phone.press("Enter")
+    phone.click("Download profile")
+    file = tmp_path / "mail.mobileconfig"
+    wait_until(lambda: file.exists() and file.stat().st_size)
+    secret = mail_payload(file.read_text())["IncomingPassword"]
+    site.keep(imapc.Client(*site.address("imap"))).login(user.name, secret)
