@@ -57,6 +57,8 @@ struct auth_attempt {
 	bool elsewhere;     /* another server says whether he is right, */
 	struct buf secret;  /* this password, or token */
 	bool not_here;      /* it says that his mail is on yet another */
+	bool is_cached;     /* the cache has answered in its place */
+	bool is_disabled;   /* it has disabled the user, according to the account's row */
 	bool has_password;  /* his account has one here, which alone decides */
 	bool admitting;     /* he is right; the other server is asked whether he may come in */
 	bool late;          /* its answer; the client has been told */

@@ -75,6 +75,8 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	t->userdb_limits = row->userdb_limits;
 	t->follows_userdb = !t->rereads_row && userdb_is_followed(t->peer.front, row);
 	t->has_password = attempt_has_password(row);
+	t->is_disabled = row->disabled_elsewhere && t->auth->users != NULL &&
+			 users_know(t->auth->users, USERS_ACCESS);
 	t->who = (struct auth_account){ .key = span_str(t->key),
 					.id = { row->id },
 					.credentials = account_credentials(row),
@@ -381,7 +383,7 @@ static void finish_refused(struct auth_attempt *t, const struct users_answer *a)
 {
 	attempt_count(t, THROTTLE_RIGHT);
 	t->why = g_strdup(a->why);
-	attempt_finish(t, a->said == USERS_BLOCKED ? AUTH_BLOCKED : AUTH_EXPIRED);
+	attempt_finish(t, a->said == USERS_EXPIRED ? AUTH_EXPIRED : AUTH_BLOCKED);
 }
 
 static void take_grant(struct auth_attempt *t, struct token_grant grant)
@@ -402,6 +404,7 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 	case USERS_EXPIRED: finish_refused(t, a); return;
 	case USERS_YES:
 		t->not_here = a->mail_elsewhere;
+		t->is_cached = a->is_cached;
 		if (sasl_takes_tokens(t->sasl))
 			take_grant(t, a->grant);
 		if (take_called(t, a->account)) {
@@ -417,13 +420,13 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 		attempt_finish(t, AUTH_FAILED);
 }
 
-/* USERS_ACCESS. If nobody can say, what was right counts. */
+/* USERS_ACCESS. Without an answer, the status in the account's row applies. */
 static void on_access(struct auth_attempt *t, const struct users_answer *a)
 {
 	t->state = QUEUED;
 	if (t->dropped)
 		attempt_end(t);
-	else if (a->said == USERS_BLOCKED)
+	else if (a->said == USERS_BLOCKED || (a->said == USERS_UNAVAILABLE && t->is_disabled))
 		finish_refused(t, a);
 	else
 		attempt_finish(t, AUTH_DONE);
@@ -593,7 +596,7 @@ static void ask_userdb(struct auth_attempt *t)
  * not just let in, it has to be asked about. */
 static void admit(struct auth_attempt *t)
 {
-	bool let_in = t->elsewhere && t->check.app == NULL;
+	bool let_in = t->elsewhere && t->check.app == NULL && !(t->is_cached && t->is_disabled);
 
 	if (t->acts_for.bytes == 0 && is_token_revoked(t)) {
 		attempt_refuse_token(t);
@@ -728,6 +731,10 @@ void attempt_enter(struct auth_attempt *t)
 		return;
 	if (t->acts_for.bytes != 0 && t->refusal != NULL) {
 		finish_restricted(t);
+		return;
+	}
+	if (t->acts_for.bytes != 0 && t->is_cached && t->is_disabled) {
+		attempt_finish(t, AUTH_BLOCKED);
 		return;
 	}
 	if (t->acts_for.bytes == 0 && t->who.id.v != 0) {

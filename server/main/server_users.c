@@ -1,6 +1,7 @@
 /* server_users.c: the other servers that know accounts, as the configuration names them. */
 #include "server/main/server_users.h"
 
+#include "server/auth/disabled_user.h"
 #include "server/main/server_private.h"
 #include "server/users/users.h"
 #include "storage/base/err.h"
@@ -50,6 +51,7 @@ int server_open_users(struct server *s)
 		.fresh_ms = c->users.fresh_ms,
 		.down_ms = c->users.down_ms,
 		.metrics = s->metrics,
+		.record_status = disabled_user_record,
 	};
 	struct buf why = { 0 };
 

@@ -251,14 +251,17 @@ static char *text_of(const char *said)
 }
 
 /* Of what is right: may the account log in? */
-static enum users_said take_fields(struct ask *q, char **fields)
+static void take_fields(struct dovecot_auth *d, struct ask *q, char **fields)
 {
+	const char *user = field(fields, "user");
+	bool is_disabled = field(fields, "nologin") != NULL;
+
 	q->answer.mail_elsewhere =
 		field(fields, "proxy") != NULL || field(fields, "proxy_maybe") != NULL;
-	if (field(fields, "nologin") == NULL)
-		return USERS_YES;
-	q->why = text_of(field(fields, "reason"));
-	return USERS_BLOCKED;
+	if (is_disabled)
+		q->why = text_of(field(fields, "reason"));
+	users_record_disabled(d->users, q, user == NULL ? q->account : user, is_disabled);
+	users_answer(d->users, q, is_disabled ? USERS_BLOCKED : USERS_YES, user);
 }
 
 static void take_no(struct dovecot_auth *d, struct ask *q, char **fields)
@@ -281,12 +284,17 @@ static void look_for_name(struct dovecot_auth *d, struct ask *q)
 	put_question(d, q);
 }
 
-/* It exists or not, so it is kept out, or is none of Dovecot's business. */
+/* It exists or not, so it is kept out, or is none of Dovecot's business. It may then be a
+ * disabled user of an LDAP directory that has not answered. */
 static void take_name(struct dovecot_auth *d, struct ask *q, bool exists)
 {
 	if (exists)
 		q->why = g_strdup("This account is not allowed to log in from your network");
-	users_answer(d->users, q, exists ? USERS_BLOCKED : USERS_YES, NULL);
+	users_answer(d->users, q,
+		     exists          ? USERS_BLOCKED
+		     : q->unanswered ? USERS_NO
+				     : USERS_YES,
+		     NULL);
 }
 
 /* `fields` begin with the account's name. */
@@ -319,7 +327,7 @@ static void take_answer(struct dovecot_auth *d, char **fields)
 	else if (yes && name)
 		take_entry(d, q, fields + 2);
 	else if (yes)
-		users_answer(d->users, q, take_fields(q, fields + 2), field(fields + 2, "user"));
+		take_fields(d, q, fields + 2);
 	else if (unknown)
 		users_answer(d->users, q, USERS_NO, NULL);
 	else

@@ -144,7 +144,7 @@ static void finish_ldap_job(struct message *m, void *receiver)
 		users_unanswered(s->users, q, j->unreachable == s->options->server_count);
 	} else {
 		if (f->name != NULL)
-			users_record_disabled(s->users, f->name, f->is_disabled);
+			users_record_disabled(s->users, q, f->name, f->is_disabled);
 		q->why = g_strdup(f->why);
 		q->groups = g_steal_pointer(&f->groups);
 		q->answer.quota = f->quota;

@@ -98,6 +98,7 @@ static void ask_free(struct ask *q)
 	g_free(q->why);
 	g_strfreev(q->groups);
 	g_free(q->early_called);
+	g_free(q->status_account);
 	free(q);
 }
 
@@ -109,6 +110,8 @@ static void deliver(struct message *m, void *receiver)
 	q->answer.account = q->called == NULL ? q->account : q->called;
 	q->answer.why = q->why;
 	q->answer.groups = q->groups;
+	if (q->record_status != NULL)
+		q->record_status(q->asker.loop, q->status_account, q->is_disabled);
 	if (!q->told)
 		q->asker.done(q->asker.data, &q->answer);
 	ask_free(q);
@@ -186,9 +189,16 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 		login_cache_right(cache_for(u, q), &l, &right, clock_boot_ms());
 }
 
-void users_record_disabled(struct users *u, const char *account, bool is_disabled)
+/* USERS_ACCESS names the account itself, whatever its entry is called. */
+void users_record_disabled(struct users *u, struct ask *q, const char *account, bool is_disabled)
 {
+	if (!users_know(u, USERS_ACCESS))
+		return;
 	login_cache_set_ban(u->cache, account, LOGIN_BAN_DISABLED, is_disabled);
+	g_free(q->status_account);
+	q->status_account = g_strdup(q->about == USERS_ACCESS ? q->account : account);
+	q->is_disabled = is_disabled;
+	q->record_status = u->options.record_status;
 }
 
 /* Returns the result of a question that no server has answered, and the cache cannot grant. */

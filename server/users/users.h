@@ -43,6 +43,9 @@ struct users_options {
 	uint64_t fresh_ms;       /* so long a password that was right is not asked for again, */
 	uint64_t down_ms;        /* and so long it does while nobody answers */
 	struct metrics *metrics; /* may be NULL */
+
+	/* Called on the requester's loop when an answer shows the user's status. May be NULL. */
+	void (*record_status)(struct loop *l, const char *account, bool is_disabled);
 };
 
 enum users_about {

@@ -37,6 +37,11 @@ struct ask {
 	char *called, *why;         /* g_free(); NULL: as `account`; nothing was said */
 	char **groups;              /* g_strfreev() */
 
+	/* The user's status, if the source has reported it. */
+	void (*record_status)(struct loop *l, const char *account, bool is_disabled);
+	char *status_account; /* g_free() */
+	bool is_disabled;
+
 	/* Who asks is told before the end. */
 	GList in_line; /* of users.c; data == NULL: not there */
 	uint64_t late_ms;
@@ -54,7 +59,7 @@ static inline struct span ask_secret(const struct ask *q)
 /* What this source says; after NO the next one is asked. `called` may be NULL. */
 void users_answer(struct users *u, struct ask *q, enum users_said said, const char *called);
 /* Records the state of the account's entry, so that an outage does not let a disabled user in. */
-void users_record_disabled(struct users *u, const char *account, bool is_disabled);
+void users_record_disabled(struct users *u, struct ask *q, const char *account, bool is_disabled);
 /* It says nothing; `down`: nobody can be reached there. */
 void users_unanswered(struct users *u, struct ask *q, bool down);
 /* So long a source may take: who asks has been told long before. */

@@ -91,6 +91,7 @@ enum feature {
 	FEATURE_LARGE_RENAME = 11,     /* a rename may cover all mailboxes of an account */
 	FEATURE_STANDBY_REPAIR = 11,   /* the standby supplies chunks that the main site has lost */
 	FEATURE_LOGIN_SCOPES = 11,     /* logins can be limited to sending, or to all else */
+	FEATURE_DISABLED_USERS = 11,   /* accounts record that another server disabled them */
 	FEATURE_RESTORE_SETTINGS = 11, /* one op restores all settings of an account or a domain */
 	FEATURE_PAUSES = 11,           /* securing pauses what an intruder may have left */
 	FEATURE_COMPRESSED_BODIES = 11,  /* bulk/ has compressed files */

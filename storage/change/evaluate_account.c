@@ -305,7 +305,8 @@ enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount
 
 	if (a == NULL)
 		return rc;
-	if (!eval_knows(e, FEATURE_LOGIN_TIME))
+	if (!eval_knows(e, FEATURE_LOGIN_TIME) ||
+	    (op->set_disabled_elsewhere && !eval_knows(e, FEATURE_DISABLED_USERS)))
 		return too_early(e);
 	int64_t login = op->login < e->now ? op->login : e->now;
 	bool is_new_login = login > 0 && logins_time_is_stale(a->row->last_login, login);
@@ -313,7 +314,7 @@ enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount
 			  login >= a->row->password_set &&
 			  logins_time_is_stale(a->row->password_used, login);
 
-	if (!is_new_login && !is_new_use && !op->set_userdb_limits)
+	if (!is_new_login && !is_new_use && !op->set_userdb_limits && !op->set_disabled_elsewhere)
 		return evaluated(e, TM__OUTCOME__DONE, NULL);
 	Tm__Record *r = changed_account(e, a);
 
@@ -323,6 +324,8 @@ enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount
 		r->account_changed->row->password_used = login;
 	if (op->set_userdb_limits)
 		r->account_changed->row->userdb_limits = op->userdb_limits;
+	if (op->set_disabled_elsewhere)
+		r->account_changed->row->disabled_elsewhere = op->disabled_elsewhere;
 	r->account_changed->same_credentials = true;
 	eval_touch_account(e, a, true);
 	eval_add(e, r);

@@ -101,6 +101,28 @@ def test_a_blocked_account(server, dovecot, service):
     s.wait_log("outcome=blocked")
 
 
+def test_an_outage_does_not_let_a_blocked_account_back_in(dovecot):
+    dovecot.set_users({"eve": "pw", "max": "pw"}, eve="nologin=y")
+    s = started(dovecot)
+    try:
+        phones = {}
+        for name in "eve", "max":
+            s.admin.add(name, None)
+            phones[name] = app_password(s, name)
+        wait_until(lambda: plain(s, "eve", phones["eve"]).code == "CONTACTADMIN")
+        s.wait_log("status=disabled")
+        dovecot.set_users({"max": "pw"})  # It cannot overrule a directory that is down.
+        for outage in ({"TIDEMARKD_LDAP_SERVERS": "ldaps://127.0.0.1:%d" % free_ports(1)[0],
+                        "TIDEMARKD_LDAP_BASE": "o=a"},
+                       {"TIDEMARKD_USERS_DOVECOT_USERDB_SOCKET": dovecot.path("absent-userdb")}):
+            assert s.stop() == 0
+            s.env.update(outage)
+            s.start()
+            assert [plain(s, *login).ok for login in phones.items()] == [False, True]
+    finally:
+        ended(s)
+
+
 def test_accounts_that_may_come_from_some_addresses(server, dovecot):
     s = server
     dovecot.set_users({"ann": "pw"}, ann="allow_nets=127.0.0.1/32")

@@ -4,6 +4,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, Iterator, Optional
+from urllib.parse import quote
 
 import pytest
 
@@ -251,6 +252,23 @@ def test_an_outage_does_not_let_a_disabled_or_removed_user_back_in(new_slapd: Ne
         assert {site.log_in(name) for name in (ANN, kim, "kim")} == {UNAVAILABLE}
         assert [site.log_in(*login) for login in apps.items()] == ["OK", BLOCKED, BLOCKED]
         assert site.log_in(JOE) == "OK" and site.deliver(kim) == 250
+
+
+def test_a_disabled_user_stays_locked_out_after_a_restart(new_slapd: NewSlapd) -> None:
+    slapd, kim = new_slapd(), "kim@b\u00fccher.example"
+    slapd.add_user("kim", mail="Kim@xn--bcher-kva.example")
+    with LdapSite([slapd.url], {"timeout": "60s"}, **MAPPINGS) as site:
+        for name in JOE, ANN, kim:
+            site.server.admin.add(name, None)
+        apps = {name: site.app_password(quote(name)) for name in (JOE, ANN, kim)}
+        for count, (uid, state) in enumerate((("kim", "TRUE"), ("joe", "TRUE"), ("joe", "FALSE"))):
+            slapd.replace(user_dn(uid), "nsAccountLock", state)
+            assert site.log_in(uid, "wrong") == FAILED
+            wait_until(lambda: sum("user's status" in line for line in site.server.logs) > count)
+        slapd.kill()
+        assert site.server.stop() == 0
+        site.server.start()
+        assert [site.log_in(name, app) for name, app in apps.items()] == ["OK", "OK", BLOCKED]
 
 
 def test_the_next_server_replaces_a_frozen_or_stopped_one(new_slapd: NewSlapd) -> None:
