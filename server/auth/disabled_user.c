@@ -49,7 +49,8 @@ void disabled_user_record(struct loop *l, const char *account, bool is_disabled)
 {
 	struct buf name = { 0 };
 
-	if (!front_is_stopping(front_of(l)) && account_name_normalise(span_str(account), &name) == OK) {
+	if (!front_is_stopping(front_of(l)) &&
+	    account_name_normalise(span_str(account), &name) == OK) {
 		struct ask *a = ask_new(l);
 		struct user_status *s = arena_zalloc(ask_arena(a), sizeof(*s));
 

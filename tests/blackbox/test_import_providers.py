@@ -187,6 +187,24 @@ def test_a_folder_size_limit_is_reported_and_deletes_nothing(move, monkeypatch, 
     assert set(move.bodies()["INBOX"].values()) == {mail.body for mail in every}
 
 
+@pytest.mark.parametrize("first", [10, 9])
+def test_a_folder_just_below_a_limit_may_hide_mail(move, monkeypatch, first: int) -> None:
+    monkeypatch.setattr(hidden_mail, "SIZE_LIMITS", (10,))
+    source, every = move.source, mails(first + 3)
+    source.capabilities = "X-GM-EXT-1 CONDSTORE"
+    all_mail = source.folder(ALL_MAIL, r"\All")
+    for folder in source.inbox, all_mail:
+        folder.add(*every[:first])
+    move.run(code=int(first == 10))
+    for folder in source.inbox, all_mail:  # New mail hides the oldest, and leaves 9 messages.
+        folder.add(*every[first:]).remove(*range(1, first - 5))
+    assert move.run(code=1)["removed"] == 0 and "Folder size limits" in move.said
+    source.inbox.remove(*list(source.inbox.mails))
+    assert move.run(code=1)["removed"] == 0 and len(move.bodies()["INBOX"]) == len(every)
+    assert move.run("--no-size-limit")["removed"] == len(every)
+    move.run()
+
+
 def test_a_folder_may_have_the_size_of_a_limit(move, monkeypatch):
     monkeypatch.setattr(hidden_mail, "SIZE_LIMITS", (6, 9))
     gmail(move)

@@ -437,6 +437,7 @@ class Bringing(Adding):
         absent = self.absent(name, seen, copy)
         gone = box.gone(absent) if absent and not seen.unlisted else set()
         self.leaving[name] = set(copy.here(gone))
+        self.hidden.check_gone(name, seen.entries.keys(), gone)
         if len(gone) < len(absent) and not seen.unlisted:
             seen.quiet = False
             self.problem("%s: the source server no longer lists %s, but does not confirm the "

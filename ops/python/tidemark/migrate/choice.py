@@ -22,6 +22,7 @@ from tidemark.migrate.mail import Folder, Mailbox, Result, State
 from tidemark.migrate.tidemark import MARK, Target, Tidemark
 
 SETTINGS = MARK + "/folders"
+CUT_OFF_FOLDERS = MARK + "/cut-off"  # HiddenMail.cut_off
 EXCHANGE = re.compile(rb"Microsoft.Exchange", re.I)
 EXCHANGE_FOLDERS = {"Calendar", "Contacts", "Deleted Items", "Outbox"}
 ALL_MAIL = ("[Gmail]/All Mail", "[Google Mail]/All Mail")  # if the attribute \All is missing
@@ -138,7 +139,7 @@ class ChosenStore:
         self.check_names()
         self.follow_renames()
         self.kept = self.leave_out()
-        self.hidden = HiddenMail(result.problems)
+        self.hidden = HiddenMail(result.problems, save=self.save_cut_off)
         if store.imap.can(GMAIL):
             self.find_hidden_mail()
 
@@ -148,13 +149,20 @@ class ChosenStore:
             self.result.remarks.append(NO_ALL_MAIL)
         elif self.hidden.lacks_all_mail:
             self.result.problems.append(NO_ALL_MAIL + SHOW_ALL_MAIL)
-        if self.options.no_size_limit:
-            return
-        states = self.store.states(self.original)
-        self.hidden.learn_sizes([state.messages for state in states.values()])
+        earlier = json.loads(self.target.entry(CUT_OFF_FOLDERS) or "{}")
+        states = {} if self.options.no_size_limit else self.store.states(self.original)
+        if not self.options.no_size_limit:
+            self.hidden.learn_sizes([state.messages for state in states.values()])
+        for name, limit in earlier.items():
+            self.hidden.check(name, limit)
+        if earlier and not self.hidden.cut_off:
+            self.save_cut_off({})
         for name, state in states.items():
             if not self.reason(name):
                 self.hidden.check(self.name_here(name), state.messages)
+
+    def save_cut_off(self, folders: dict[str, int]) -> None:
+        self.target.annotate(CUT_OFF_FOLDERS, json.dumps(folders) if folders else "")
 
     # ---- settings ----
 

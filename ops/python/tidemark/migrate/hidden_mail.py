@@ -2,14 +2,18 @@
 
 Gmail treats a hidden message like a deleted one, and even confirms that it is gone. A message that
 has left one folder may be hidden in another, so the import then deletes nothing in the account.
+
+A folder that is cut off can show fewer messages than the limit, after a deletion. So it stays cut
+off until a larger folder or the operator rules the limit out.
 """
 from __future__ import annotations
 
+from collections.abc import Callable, Set
 from dataclasses import dataclass, field
 
 SIZE_LIMITS = (1000, 2000, 5000, 10000)  # the choices of "Folder size limits"
-CUT_OFF = ("%s: Gmail shows exactly %d messages, so its setting \"Folder size limits\" (under "
-           "Forwarding and POP/IMAP) probably hides the older ones. Nothing is deleted in "
+CUT_OFF = ("%s: Gmail's setting \"Folder size limits\" (under Forwarding and POP/IMAP) probably "
+           "hides all but the newest %d messages. Nothing is deleted in "
            "Tidemark. Turn the limit off, and then run the import with --repair; if it is off, "
            "pass --no-size-limit")
 NO_ALL_MAIL = ("Gmail does not show \"All Mail\", so archived messages without a label cannot be "
@@ -24,7 +28,8 @@ class HiddenMail:
     problems: list[str]
     limits: tuple[int, ...] = ()  # the folder sizes that may result from a limit
     lacks_all_mail: bool = False
-    cut_off: set[str] = field(default_factory=set)  # folders
+    cut_off: dict[str, int] = field(default_factory=dict)  # the limit, by folder
+    save: Callable[[dict[str, int]], None] = lambda cut_off: None  # for later runs
 
     @property
     def exists(self) -> bool:
@@ -36,5 +41,13 @@ class HiddenMail:
 
     def check(self, name: str, size: int) -> None:
         if size in self.limits and name not in self.cut_off:
-            self.cut_off.add(name)
+            self.cut_off[name] = size
             self.problems.append(CUT_OFF % (name, size))
+            self.save(self.cut_off)
+
+    def check_gone(self, name: str, shown: Set[int], gone: Set[int]) -> None:
+        """Detects a limit at which no run has seen the folder: the oldest messages are gone, and
+        with them the folder reaches it."""
+        if shown and gone and self.limits and min(gone) < min(shown) and (
+                len(shown) + len(gone) >= self.limits[0]):
+            self.check(name, self.limits[0])

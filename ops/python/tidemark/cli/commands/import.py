@@ -78,7 +78,7 @@ COMMAND = Command(
                   messages that no other folder has (the default of a first import), or full.
                   The account remembers this.""", options.one_of("rest", "full"), yields=True),
            Option("--no-size-limit", "", """Confirm that Gmail's setting "Folder size limits" is
-                  off, although the largest folder has exactly 1,000, 2,000, 5,000 or 10,000
+                  off, although the largest folder has or had 1,000, 2,000, 5,000 or 10,000
                   messages.""", yields=True),
            Option("--without-all-mail", "", """Accept that Gmail hides All Mail, and with it the
                   archived messages. The import still deletes nothing.""", yields=True),
