@@ -68,6 +68,7 @@ struct request {
 	const char *own_key; /* of the account that has signed in; NULL: none has */
 	Tm__Asker *self;     /* that account, if the user acts on it as its owner; otherwise NULL */
 	bool by_app_password; /* `self` has signed in with an application password */
+	bool cannot_send;     /* the scope of that login forbids sending */
 	uint64_t renewed;     /* the credentials of `self` after it has revoked a password; or 0 */
 	const Tm__ConsoleSession *console_session; /* a token fails if this was signed out */
 

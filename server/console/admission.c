@@ -121,6 +121,7 @@ static void accept_password(struct request *r)
 			      "a master user cannot sign in to the console as another user");
 	} else {
 		v->session.by_app_password = v->login.by_app_password;
+		v->session.cannot_send = v->login.cannot_send;
 		take_role(r);
 	}
 }

@@ -42,7 +42,7 @@ struct console_session {
 	char key[ACCOUNT_NAME_MAX_BYTES + 1];  /* of the account */
 	char token[ADMIN_TOKEN_MAX_BYTES + 1]; /* empty for an account */
 	uint64_t account, credentials, access_version;
-	bool by_app_password;
+	bool by_app_password, cannot_send;
 };
 
 /* A copy of struct auth_account. */
@@ -52,7 +52,7 @@ struct console_login {
 	char name[ACCOUNT_NAME_MAX_BYTES + 1], *key; /* `key` is freed with g_free() */
 	uint64_t account, credentials, access_version;
 	unsigned role;
-	bool has_password, has_second_factor, by_app_password, by_master;
+	bool has_password, has_second_factor, by_app_password, by_master, cannot_send;
 };
 
 enum visit_stage { VISIT_NEW, VISIT_IDENTIFIED, VISIT_ADMITTED };

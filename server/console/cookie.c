@@ -45,13 +45,14 @@ static bool apply_cipher(const struct visit *v, struct buf *sealed, bool encrypt
 static void put_sealed_session(const struct visit *v, struct buf *out)
 {
 	const struct console_session *s = &v->session;
-	json_t *j = json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b, s:b, s:b, s:s}",
-			      "id", (json_int_t)s->id, "issued", (json_int_t)s->issued_ms,
-			      "expires", (json_int_t)s->expires, "staff", s->is_staff, "name",
-			      s->name, "token", s->token, "account", (json_int_t)s->account,
-			      "credentials", (json_int_t)s->credentials, "access",
-			      (json_int_t)s->access_version, "app", s->by_app_password, "local",
-			      s->is_local, "replicated", s->is_replicated, "key", s->key);
+	json_t *j =
+		json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b, s:b, s:b, s:s, s:b}",
+			  "id", (json_int_t)s->id, "issued", (json_int_t)s->issued_ms, "expires",
+			  (json_int_t)s->expires, "staff", s->is_staff, "name", s->name, "token",
+			  s->token, "account", (json_int_t)s->account, "credentials",
+			  (json_int_t)s->credentials, "access", (json_int_t)s->access_version,
+			  "app", s->by_app_password, "local", s->is_local, "replicated",
+			  s->is_replicated, "key", s->key, "no_send", s->cannot_send);
 	size_t bytes = json_dumpb(j, NULL, 0, JSON_COMPACT);
 	struct buf sealed = { 0 };
 
@@ -97,6 +98,7 @@ static void take_session(const json_t *j, struct console_session *s)
 		.credentials = (uint64_t)admin_json_number(j, "credentials"),
 		.access_version = (uint64_t)admin_json_number(j, "access"),
 		.by_app_password = json_is_true(json_object_get(j, "app")),
+		.cannot_send = json_is_true(json_object_get(j, "no_send")),
 	};
 	(void)g_strlcpy(s->name, admin_json_text(j, "name"), sizeof(s->name));
 	(void)g_strlcpy(s->key, admin_json_text(j, "key"), sizeof(s->key));

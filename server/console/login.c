@@ -42,6 +42,7 @@ static void copy_login(struct request *r, void *data)
 	to->has_password = who->has_password;
 	to->has_second_factor = who->has_second_factor;
 	to->by_app_password = who->credential.kind == TM__CREDENTIAL__KIND__APP_PASSWORD;
+	to->cannot_send = who->credential.cannot_send;
 	to->by_master = who->master != NULL;
 }
 

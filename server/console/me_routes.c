@@ -170,6 +170,7 @@ static void act_as_owner(struct request *r)
 	v->self.credentials = v->session.credentials;
 	r->self = &v->self;
 	r->by_app_password = v->session.by_app_password;
+	r->cannot_send = v->session.cannot_send;
 }
 
 bool me_admit(struct request *r)

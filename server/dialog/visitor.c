@@ -99,6 +99,7 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	g_free(label);
 	v->asker.account = who->id.v;
 	v->asker.credentials = who->credentials;
+	v->asker.cannot_send = who->credential.cannot_send;
 	conn_has_logged_in(c);
 	meters_begin(c, v->service, who);
 	return true;

@@ -97,6 +97,10 @@ static void answer_failed(struct managesieve_session *s, Tm__Outcome outcome)
 	else if (outcome == TM__OUTCOME__UNKNOWN_FATE)
 		managesieve_bye(s, "TRYLATER",
 				"It is unknown whether the command was executed; please check");
+	else if (outcome == TM__OUTCOME__NO_PERMISSION)
+		managesieve_no(
+			s, NULL,
+			"This login may not send mail, but this or another script could do so");
 	else if (outcome == TM__OUTCOME__CANNOT)
 		managesieve_no(s, NULL,
 			       "Scripts cannot be changed until all nodes are upgraded (tidemark "

@@ -375,6 +375,10 @@ enum evaluated evaluate_set_metadata(struct evaluation *e, const Tm__SetMetadata
 	if (op->n_entries > METADATA_ENTRIES_MAX)
 		return evaluated(e, TM__OUTCOME__TOO_MANY_ENTRIES,
 				 "Too many metadata entries in one command");
+	if (s.mailbox == NULL && e->op->asker != NULL && e->op->asker->cannot_send &&
+	    pauses_may_start_sending(s.account, op))
+		return evaluated(e, TM__OUTCOME__NO_PERMISSION,
+				 "This login may not send mail, even by a script or a reply");
 	for (size_t i = 0; i < op->n_entries; i++) {
 		if (strlen(op->entries[i]->name) > METADATA_NAME_MAX_BYTES ||
 		    op->entries[i]->value.len > METADATA_VALUE_MAX_BYTES)

@@ -95,6 +95,23 @@ uint32_t pauses_due(const struct account *a)
 	return due;
 }
 
+bool pauses_may_start_sending(const struct account *a, const Tm__SetMetadata *op)
+{
+	bool may_run_script = false;
+
+	for (size_t i = 0; i < op->n_entries; i++) {
+		const Tm__SetMetadataEntry *to = op->entries[i];
+
+		if (strcmp(to->name, ENTRY_AWAY) == 0 && !to->remove)
+			return true;
+		if (entry_name_is_within(to->name, ENTRY_SIEVE_SCRIPTS, UINT32_MAX))
+			may_run_script |= !to->remove || !sets_entry(op, ENTRY_SIEVE_LIST);
+		else if (strcmp(to->name, ENTRY_SIEVE_LIST) == 0 && to->value.len > 0)
+			may_run_script |= memchr(to->value.data, '*', to->value.len) != NULL;
+	}
+	return may_run_script && has_sending_script(a, op);
+}
+
 static void end_pause(struct evaluation *e, struct account *a, uint32_t bits)
 {
 	if ((a->row->paused & bits) == 0)

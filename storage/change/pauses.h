@@ -23,6 +23,9 @@
 uint32_t pauses_due(const struct account *a);
 /* Applies PA2 to a change of the account's own annotations. */
 void pauses_end_replaced(struct evaluation *e, struct account *a, const Tm__SetMetadata *op);
+/* Returns whether such a change may make the account send mail. It errs toward true, but allows
+ * deactivating all scripts, and then deleting any. */
+bool pauses_may_start_sending(const struct account *a, const Tm__SetMetadata *op);
 enum evaluated evaluate_change_pause(struct evaluation *e, const Tm__ChangePause *op);
 
 #endif

@@ -2,16 +2,21 @@
 logins of each protocol."""
 import json
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from lib import imapc
 from lib.consolec import Console
 from lib.guard_site import DOMAIN, MASTER, NO_SEND, SEND_ONLY, Site
 from lib.jmap_sender import Sender
+from lib.managesievec import Sieve, needs_worker
 from lib.mtac import tidemark
 from lib.server import Admin, Server, with_hooks
+from sieve_scripts import Scripts
 from tidemark.machine import data_says
 
 pytestmark = pytest.mark.tidemark_only
@@ -47,6 +52,47 @@ def test_jmap_submissions_follow_every_scope(site: Site) -> None:
     account_command(site, "scope", user.name, "no-send")
     assert account_command(site, "scope", user.name)["scope"] == "no-send"
     assert not sends(site, user.name) and not sends(site, user.name + "*" + MASTER)
+
+
+@needs_worker
+@pytest.mark.parametrize("limited", ["password", "account"])
+def test_a_login_that_may_not_send_sets_up_nothing_that_sends(site: Site, limited: str) -> None:
+    user, password, script = site.user(), "pw", b'redirect "spy@x.example";'
+    away = {"isEnabled": True, "textBody": "Buy"}
+    if limited == "password":
+        password = site.admin.checked("POST", user.page + "/app-passwords",
+                                      {"name": "backup", **NO_SEND})["password"]
+    with closing(Sieve(*site.address("sieve"))) as owner:
+        assert owner.login(user.name, "pw").ok
+        owner.okay("PUTSCRIPT", b"old", script)
+    if limited == "account":
+        user.put("/access", NO_SEND)
+    with closing(Sieve(*site.address("sieve"))) as sieve:
+        assert sieve.login(user.name, password).ok
+        assert not sieve.cmd("SETACTIVE", b"old").ok
+        sieve.okay("DELETESCRIPT", b"old")
+        assert "may not send" in repr(sieve.cmd("PUTSCRIPT", b"new", script))
+        sieve.okay("PUTSCRIPT", b"new", b"keep;")
+        sieve.okay("SETACTIVE", b"new")
+    with imapc.Client(*site.address("imap")) as c:
+        c.login(user.name, password)
+        for entry in "sieve/script/1", "jmap/away":
+            assert c.cmd('SETMETADATA "" (/private/vendor/tidemark/%s "notify")'
+                         % entry).code == "NOPERM"
+    scripts = Scripts(site.server, SimpleNamespace(name=user.name, password=password))
+    sender = Sender(site.server, user.name, password)
+    site.keep(scripts.http)
+    site.keep(sender.http)
+    assert scripts.refused("SieveScript/set", create={
+        "a": {"name": "a", "blobId": scripts.blob(script)}}) == "forbidden"
+    assert sender.call("VacationResponse/set", update={
+        "singleton": away})["notUpdated"]["singleton"]["type"] == "forbidden"
+    own = Console(site.server.ports["console"]).login(user.name, password)
+    assert own.status("PUT", "/me/vacation", away) == 403
+    assert own.status("PUT", "/me/forwarding", {"to": ["spy@x.example"]}) == 403
+    assert site.deliver(user) == 250 and site.relay.take() == []
+    user.put("/vacation", away)
+    own.call("PUT", "/me/vacation", {"isEnabled": False})
 
 
 def test_users_limit_their_own_passwords_and_support_sees_the_cause(site: Site) -> None:

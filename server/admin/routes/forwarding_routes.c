@@ -101,6 +101,8 @@ static void change_forwarding(struct account_routes *a, struct request *r,
 	if (r->by_app_password)
 		request_error(r, HTTP_FORBIDDEN,
 			      "an application password cannot change forwarding");
+	else if (r->cannot_send && f->count > 0)
+		request_error(r, HTTP_FORBIDDEN, "this login may not send or forward mail");
 	else if (obstacle != NULL)
 		request_json(r, HTTP_CONFLICT,
 			     json_pack("{s:s+}", "error",

@@ -9,7 +9,7 @@ enum { VACATION_TRIES_MAX = 5 };
 /* In the arena of the pending request. */
 struct vacation_request {
 	struct pending *pending;
-	bool is_available;
+	bool is_available, cannot_send;
 	json_t *changes; /* NULL for GET */
 	struct objects objects;
 	unsigned tries;
@@ -67,11 +67,15 @@ static void on_vacation_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 		answer_vacation(q, TM__OUTCOME__DONE);
 		return;
 	}
-	json_t *error = vacation_change(&q->objects, q->changes, ask_arena(a), &set);
+	json_t *error =
+		vacation_change(&q->objects, q->changes, q->cannot_send, ask_arena(a), &set);
 
 	if (error != NULL) {
+		bool is_forbidden = strcmp(admin_json_text(error, "type"), "forbidden") == 0;
+
 		release_vacation(q);
-		pending_error(p, HTTP_BAD_REQUEST, admin_json_text(error, "description"));
+		pending_error(p, is_forbidden ? HTTP_FORBIDDEN : HTTP_BAD_REQUEST,
+			      admin_json_text(error, "description"));
 		json_decref(error);
 		return;
 	}
@@ -107,6 +111,7 @@ static void start_vacation(struct account_routes *a, struct request *r, json_t *
 
 	*q = (struct vacation_request){ .pending = p,
 					.is_available = forwarding_obstacle(a) == NULL,
+					.cannot_send = r->cannot_send,
 					.changes = changes };
 	read_vacation(q);
 }

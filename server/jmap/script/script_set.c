@@ -375,6 +375,8 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 		answer(c);
 	else if ((is_full || r->outcome == TM__OUTCOME__CHANGED) && ++s->attempts < ATTEMPTS_MAX)
 		jmap_read_scripts(c, on_scripts);
+	else if (r->outcome == TM__OUTCOME__NO_PERMISSION && r->text[0] != '\0')
+		jmap_refuse(c, "forbidden", "%s", r->text);
 	else
 		jmap_refuse_outcome(c, r->outcome);
 }

@@ -2,6 +2,7 @@
  * deliveries send (server/sieve/away.h), in the same op. */
 #include "server/jmap/send/vacation.h"
 
+#include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/patch.h"
@@ -159,11 +160,12 @@ static json_t *destroy(struct jmap_call *c, const json_t *vacation)
 	return refuse();
 }
 
-static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
+static json_t *check_vacation(bool cannot_send, const json_t *before, json_t *after)
 {
+	if (cannot_send && json_is_true(json_object_get(after, "isEnabled")))
+		return set_error("forbidden", "This login may not send mail");
 	json_t *wrong = json_object();
 
-	(void)c;
 	patch_differences(before, after, properties + FIRST_MUTABLE, wrong);
 	(void)mend(after, wrong);
 	json_t *error = set_properties_error(property_rules, wrong);
@@ -176,6 +178,11 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 				 "tooLarge",
 				 "The vacation reply, encoded as a message, must not exceed 64 KiB")
 		       : NULL;
+}
+
+static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
+{
+	return check_vacation(c->dialog->who.credential.cannot_send, before, after);
 }
 
 json_t *vacation_of(const struct objects *o)
@@ -200,12 +207,13 @@ static void write_reply(struct jmap_call *c, Tm__SetMetadata *set)
 	set_reply(vacation_of(&o->objects), jmap_arena(c), set);
 }
 
-json_t *vacation_change(struct objects *o, json_t *changes, struct arena *a, Tm__SetMetadata *set)
+json_t *vacation_change(struct objects *o, json_t *changes, bool cannot_send, struct arena *a,
+			Tm__SetMetadata *set)
 {
 	json_t *after = json_copy(vacation_of(o));
 
 	(void)json_object_update(after, changes);
-	json_t *error = update(NULL, vacation_of(o), after);
+	json_t *error = check_vacation(cannot_send, vacation_of(o), after);
 
 	if (error == NULL) {
 		objects_put(o, after);

@@ -11,6 +11,7 @@ extern const struct object_type vacation_type;
 json_t *vacation_of(const struct objects *o);
 /* Replaces the properties that `changes` contains, and fills in the op that stores the result.
  * Returns NULL, or a SetError that the caller owns. */
-json_t *vacation_change(struct objects *o, json_t *changes, struct arena *a, Tm__SetMetadata *set);
+json_t *vacation_change(struct objects *o, json_t *changes, bool cannot_send, struct arena *a,
+			Tm__SetMetadata *set);
 
 #endif
