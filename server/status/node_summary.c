@@ -44,6 +44,7 @@ static const struct summed_metric {
 	{ "tidemark_erasure_blocking_items", NULL },
 	{ "tidemark_erasure_deadline_seconds", NULL },
 	{ "tidemark_erasure_pending_seconds", NULL },
+	{ "tidemark_ldap_failing", NULL },
 	{ "tidemark_lmtp_deliveries_total", "outcome" },
 	{ "tidemark_log_fsync_seconds_bucket", NULL },
 	{ "tidemark_min_insync", NULL },

@@ -34,6 +34,7 @@ struct ldap_source {
 	uint64_t timeout_ms;
 	char *password;
 	struct workpool *pool;
+	struct gauge *failing; /* may be NULL */
 
 	/* Shared. */
 	_Atomic size_t current_server;
@@ -140,6 +141,8 @@ static void finish_ldap_job(struct message *m, void *receiver)
 		log_warn("an entry in the LDAP directory needs a correction",
 			 LOG_STR("account", q->account), LOG_STR("why", f->flaw),
 			 LOG_LEFT_OUT(left_out));
+	if (s->failing != NULL)
+		gauge_set(s->failing, f->said == USERS_UNAVAILABLE && f->flaw == NULL);
 	if (f->said == USERS_UNAVAILABLE) {
 		users_unanswered(s->users, q, j->unreachable == s->options->server_count);
 	} else {
@@ -223,6 +226,9 @@ int ldap_source_open(struct users *u, struct inbox *inbox, const struct users_op
 	*s = (struct ldap_source){
 		.users = u, .inbox = inbox, .options = &o->ldap, .timeout_ms = o->timeout_ms
 	};
+	s->failing = metrics_gauge(o->metrics, "tidemark_ldap_failing", NULL,
+				   "1 if no LDAP server has answered the node's last request. An "
+				   "idle node sends one every five seconds.");
 	int rc = load_ldap_options(s->options, &s->password, why);
 
 	for (size_t i = 0; rc == OK && i < LDAP_WORKERS; i++)

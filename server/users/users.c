@@ -26,7 +26,7 @@ enum source {
 	SOURCE_HTTP,
 	SOURCES
 };
-enum { LOOK_MILLISECONDS = 250, WAITS_MAX = 2 };
+enum { LOOK_MILLISECONDS = 250, WAITS_MAX = 2, LDAP_PROBE_MILLISECONDS = 5000 };
 
 static const struct fair_limits question_limits = {
 	.lanes[FAIR_RESERVED] = { .capacity = OUTSIDE_WAITING_MAX },
@@ -56,6 +56,7 @@ struct users {
 	struct login_cache *quota_cache; /* a cached password implies a name, but no quota */
 	struct silence silence[SOURCES];
 	GQueue in_line; /* questions whose askers still wait, the oldest first */
+	uint64_t next_probe_ms;
 	char *client_secret;
 	struct counter *said[USERS_UNAVAILABLE + 1];
 };
@@ -126,6 +127,12 @@ static void drop(struct message *m)
 	ask_free(q);
 }
 
+/* See probe_ldap(). */
+static bool is_probe(const struct ask *q)
+{
+	return q->asker.loop == NULL;
+}
+
 static void leave_line(struct users *u, struct ask *q)
 {
 	if (q->in_line.data != NULL)
@@ -136,6 +143,11 @@ static void leave_line(struct users *u, struct ask *q)
 static void end(struct users *u, struct ask *q, enum users_said said)
 {
 	fair_release(u->questions, &q->share, 1);
+	if (is_probe(q)) {
+		atomic_fetch_sub(&u->asked, 1);
+		ask_free(q);
+		return;
+	}
 	q->answer.said = said;
 	if (u->said[said] != NULL)
 		counter_add(u->said[said], 1);
@@ -304,7 +316,10 @@ static void start(struct users *u, struct ask *q, enum source s)
 	char *name;
 
 	switch (s) {
-	case SOURCE_LDAP: ldap_source_start(u->ldap, q); return;
+	case SOURCE_LDAP:
+		u->next_probe_ms = clock_boot_ms() + LDAP_PROBE_MILLISECONDS;
+		ldap_source_start(u->ldap, q);
+		return;
 	case SOURCE_DOVECOT: dovecot_auth_start(u->dovecot, q); return;
 	case SOURCE_DOVECOT_FIND: dovecot_auth_start(u->dovecot_find, q); return;
 	case SOURCE_HTTP: http_source_start(u->http, q); return;
@@ -326,7 +341,8 @@ static void go_on(struct users *u, struct ask *q)
 	while (q->source < SOURCES && !knows(&u->options, q->source, q->about))
 		q->source++;
 	q->unanswered = q->unanswered || atomic_load(&u->closing);
-	if (q->source == SOURCES || atomic_load(&u->closing)) {
+	if (q->source == SOURCES || atomic_load(&u->closing) ||
+	    (is_probe(q) && q->source != SOURCE_LDAP)) {
 		end_without(u, q);
 		return;
 	}
@@ -377,9 +393,11 @@ static void begin(struct message *m, void *receiver)
 		end(u, q, said_without_answer(u, q));
 		return;
 	}
-	q->late_ms = clock_boot_ms() + u->options.timeout_ms;
-	q->in_line.data = q;
-	g_queue_push_tail_link(&u->in_line, &q->in_line);
+	if (!is_probe(q)) {
+		q->late_ms = clock_boot_ms() + u->options.timeout_ms;
+		q->in_line.data = q;
+		g_queue_push_tail_link(&u->in_line, &q->in_line);
+	}
 	go_on(u, q);
 }
 
@@ -398,6 +416,18 @@ static void look_at_http(struct users *u)
 			http_source_ended(u->http, m->easy_handle, m->data.result);
 }
 
+/* Looks up a name that no user has, so that an idle node also notices the start and the end of an
+ * outage. */
+static void probe_ldap(struct users *u)
+{
+	const struct users_question q = { .about = USERS_NAME,
+					  .account = "tidemark-probe@example.invalid",
+					  .skips_cache = true };
+
+	if (atomic_load(&u->asked) == 0 && clock_boot_ms() >= u->next_probe_ms)
+		users_ask(u, &q, &(struct users_asker){ .loop = NULL });
+}
+
 static void rest(struct users *u)
 {
 	struct curl_waitfd fds[WAITS_MAX];
@@ -407,7 +437,8 @@ static void rest(struct users *u)
 		count++;
 	if (u->dovecot_find != NULL && dovecot_auth_waits(u->dovecot_find, &fds[count]))
 		count++;
-	int ms = atomic_load(&u->asked) == 0 ? 60 * LOOK_MILLISECONDS : LOOK_MILLISECONDS;
+	int ms = atomic_load(&u->asked) == 0 && u->ldap == NULL ? 60 * LOOK_MILLISECONDS
+								: LOOK_MILLISECONDS;
 	if (inbox_may_sleep(&u->new))
 		curl_multi_poll(u->multi, fds, count, ms, NULL);
 	inbox_woke(&u->new);
@@ -433,8 +464,10 @@ static void *run(void *data)
 	while (!atomic_load(&u->closing) || atomic_load(&u->asked) > 0) {
 		inbox_deliver(&u->new);
 		look_at_http(u);
-		if (u->ldap != NULL)
+		if (u->ldap != NULL) {
 			ldap_source_run(u->ldap);
+			probe_ldap(u);
+		}
 		if (u->dovecot != NULL)
 			dovecot_auth_run(u->dovecot);
 		if (u->dovecot_find != NULL)

@@ -9,6 +9,7 @@ from urllib.parse import quote
 import pytest
 
 from lib.mails import simple_mail
+from lib.mtac import tidemark
 from lib.server import binary
 from lib.slapd import BASE, LdapSite, Slapd, user_dn
 from lib.waiting import wait_until
@@ -178,21 +179,25 @@ def test_the_cache_serves_concurrent_first_logins(new_slapd: NewSlapd) -> None:
             c.login(JOE, "pw")
             c.select()
 
+    def searches() -> int:
+        return sum("SRCH base" in line and "tidemark-probe" not in line
+                   for line in slapd.log().splitlines())
+
     slapd = new_slapd()
     add_group(slapd, "staff", user_dn("joe"))
     with LdapSite([slapd.url], {"cache": "1h"}, **MAPPINGS) as site:
         with ThreadPoolExecutor(6) as pool:
             list(pool.map(work, range(6)))
-        searches = slapd.log().count("SRCH base")
+        before = searches()
         work(0)
-        assert slapd.log().count("SRCH base") == searches
+        assert searches() == before
         site.server.admin.checked("PUT", "/accounts/%s/groups" % JOE, {"groups": ["other"]})
         work(0)
         assert site.accounts()[JOE]["groups"] == ["staff"]
 
 
-def test_no_password_reaches_an_unverified_server(slapd: Slapd, new_slapd: NewSlapd) -> None:
-    misnamed, plain = new_slapd("DNS:other.example"), new_slapd(None)
+def test_no_password_reaches_an_unverified_server(new_slapd: NewSlapd) -> None:
+    slapd, misnamed, plain = new_slapd(), new_slapd("DNS:other.example"), new_slapd(None)
     for servers, options in (([misnamed.url, misnamed.tls_url, plain.url], {}),
                              ([slapd.url, slapd.tls_url], {"ca": None})):
         before = [s.log().count("BIND dn") for s in (slapd, misnamed, plain)]
@@ -269,6 +274,23 @@ def test_a_disabled_user_stays_locked_out_after_a_restart(new_slapd: NewSlapd) -
         assert site.server.stop() == 0
         site.server.start()
         assert [site.log_in(name, app) for name, app in apps.items()] == ["OK", "OK", BLOCKED]
+
+
+def test_status_warns_while_all_servers_are_down(new_slapd: NewSlapd) -> None:
+    def warns() -> bool:
+        return "ldap" in [problem["check"] for problem
+                          in site.server.admin.checked("GET", "/cluster/health")["problems"]]
+
+    slapd = new_slapd()
+    with LdapSite([slapd.url], {"timeout": "60s"}) as site:
+        assert site.log_in(JOE) == "OK" and not warns()
+        slapd.kill()
+        wait_until(warns)  # No client is needed.
+        shown = tidemark("status", "--admin", "127.0.0.1:%d" % site.server.ports["admin"])
+        assert "no LDAP server answers" in shown.stdout + shown.stderr
+        slapd.start()
+        assert site.log_in(ANN) == "OK"
+        wait_until(lambda: not warns())
 
 
 def test_the_next_server_replaces_a_frozen_or_stopped_one(new_slapd: NewSlapd) -> None:

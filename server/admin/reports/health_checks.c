@@ -303,6 +303,9 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 
 	check_certificate(h, id, "clients", "certificate");
 	check_certificate(h, id, "etcd", "etcd_certificate");
+	if (health_metric(s, "tidemark_ldap_failing", "", 0) > 0)
+		health_report(h, "ldap", id, 0,
+			      json_sprintf("node %lld: no LDAP server answers", id));
 	if (free_bytes * DISK_WARNING_DIVISOR <
 	    health_metric(s, "tidemark_disk_total_bytes", "", 1)) {
 		char *size = bytes_text(free_bytes);
