@@ -77,7 +77,7 @@ OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # excep
 REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
 LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/accounts.csv"
 VOLATILE = {"id", "created", "uidvalidity", "now", "password_set", "password_set_by",
-            "password_last_used"}
+            "password_last_used", "secured"}
 
 
 def method_and_path(route, name):

@@ -71,6 +71,38 @@ def test_a_recreated_folder_inherits_no_rights(site, tmp_path, command):
     assert readable(site, "Work/Open", *PRIVATE) == ["Work/Open"] * (command != "rescue")
 
 
+@pytest.mark.parametrize("command, is_backup_later", [
+    ("restore", False), pytest.param("restore", True, marks=pytest.mark.slow),
+    pytest.param("undelete", False, marks=pytest.mark.slow)])
+def test_an_intruders_settings_do_not_return(site: Place, command: str,
+                                             is_backup_later: bool) -> None:
+    admin, c = site.server.admin, site.client()
+    ours = "/private/vendor/tidemark/"
+    for request in ("CREATE Work", "SETACL Work ann lr", "SETACL INBOX ann lr",
+                    'SETMETADATA Work (/shared/vendor/tidemark/keep "1")',
+                    'SETMETADATA "" ({0}sieve/script/1 "notify" {0}sieve/list "1 6 * a" '
+                    '{0}jmap/away "0 0")'.format(ours)):
+        c.okay(request)
+    append(c, ["one"], "Work")
+    if not is_backup_later:
+        site.ops("backup")
+    admin.checked("POST", "/accounts/joe/secure", {"password": "secret"})
+    if is_backup_later:
+        site.ops("backup")
+    if command == "undelete":
+        next_second()
+    admin.checked("DELETE", "/accounts/joe/shares/ann")
+    admin.delete("ann")
+    c = site.client()
+    c.okay('SETMETADATA "" ({0}sieve/script/1 NIL {0}sieve/list NIL {0}jmap/away NIL)'.format(ours))
+    c.okay("DELETE Work")
+    said, _ = site.ops(command, "joe", *["ann", "--into"] * (command == "restore"))
+    assert list(mails(c, "Work")[0]) == ["one"] and "an intruder's settings" in said
+    review = admin.checked("GET", "/accounts/joe/review")
+    assert not (review["filters"] or review["vacation"] or review["shares"])
+    assert bool(review["retention"]) == is_backup_later
+
+
 @pytest.mark.ci
 @pytest.mark.parametrize("fault", ["interruption", "refused denial"])
 def test_a_folder_stays_private_if_a_step_fails(site, monkeypatch, fault):

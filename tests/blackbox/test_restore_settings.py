@@ -347,8 +347,9 @@ def test_what_was_paused_does_not_come_back_to_life(shop):
     shop.ask("PUT", PAGE + "/access", {"blocked": "Spam", "pause_forwarding": True})
     shop.ops("backup")
     shop.server.admin.delete(ANN)
-    omitted, = shop.ops("restore", ANN, "--into")[1]["not_restored"]
-    assert "joe" in omitted and "paused" in omitted
+    said, result = shop.ops("restore", ANN, "--into")
+    omitted, = result["not_restored"]
+    assert "joe" in omitted and "paused" in omitted and "account secure NAME" in said
     review = shop.ask("GET", PAGE + "/review")
     assert (review["paused"], review["shares"]) == (["filters", "vacation"], [])
     assert shop.ask("GET", PAGE)["pause_forwarding"]
@@ -358,7 +359,7 @@ def test_what_was_paused_does_not_come_back_to_life(shop):
 def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
     shop.ops("backup")
     shop.server.admin.delete("joe")
-    assert "warning" not in shop.ops("restore", "joe", "--into")[0]
+    assert "before the deletion" not in shop.ops("restore", "joe", "--into")[0]
     shop.ops("backup")
     assert "a time before the deletion" in shop.ops("restore", "joe", "--into")[0]
 
@@ -366,7 +367,7 @@ def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
 def test_of_two_saved_accounts_with_one_name_only_the_newer_returns():
     def partition(key, created):
         row = {"name": key, "current_name": ANN, "id": 1, "former_names": [], "created": created,
-               "origin": ""}
+               "origin": "", "secured": 0}
         line = {"account": row, "annotations": {}, "folders": {}}
         return Partition([1, 1], [SavedAccount(line, created, selection)])
     selection = Selection({ANN}, set())

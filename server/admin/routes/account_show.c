@@ -150,6 +150,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "password_set", admin_json_or_null(row->password_set));
 	set(s, "password_set_by", audit_person_json(row->password_set_by));
 	set(s, "password_last_used", admin_json_or_null(row->password_used));
+	set(s, "secured", admin_json_or_null(row->secured));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
 	set(s, "pause_forwarding", json_boolean(row->block_pauses));

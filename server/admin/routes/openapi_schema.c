@@ -325,7 +325,7 @@ static const struct named {
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "scope*:" LOGIN_SCOPES " "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
-	  "paused:[string] pause_forwarding:boolean "
+	  "paused:[string] pause_forwarding:boolean secured:time? "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] forwarding*:Forwarding "

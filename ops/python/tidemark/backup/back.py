@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
+from tidemark.backup.identity import Identity
 from tidemark.backup.words import counted
 from tidemark.migrate.bring import lower
 from tidemark.migrate.imap_store import ImapMailbox, flags_of, text_of
@@ -20,6 +21,7 @@ from tidemark.migrate.putting import batches
 from tidemark.migrate.tidemark import MARK, Target, Tidemark, flags_text, wire_name
 from tidemark.account_names import name_key
 from tidemark.imap import Refused, Value, fetched, parse, quote, set_text
+from tidemark.messages import say
 
 Progress = Callable[[int], None]
 SPECIAL_USE = "/private/specialuse"
@@ -27,6 +29,11 @@ OURS = "/private/vendor/tidemark/"
 SENT = OURS + "sieve/sent"  # by Sieve scripts, lately; the server alone sets it
 JMAP = OURS + "jmap/"
 SENDING = "/shared/vendor/tidemark/sending/"  # likewise: as whom, what, and how much
+KEEP = "/shared/vendor/tidemark/keep"
+# What an intruder may have left, by the start of its annotations.
+SUSPECT = {OURS + "sieve/": "the filters", JMAP: "the vacation reply and JMAP identities",
+           KEEP: "the retention period"}
+INTRUDER = "the account was secured, and the backup may have an intruder's settings"
 MADE = "Restored "  # so begin the folders that a restore makes
 UNSHARED = MADE + "folder (temporary)"  # has no parent, so it inherits no rights
 # How Tidemark answers what known() asks. There may be a million of them.
@@ -157,11 +164,15 @@ class Back:
     """From one account, as it was, into one that is in use."""
 
     def __init__(self, then: Tidemark, now: Tidemark, result: Result, progress: Progress,
-                 may_grant: Callable[[str, str], bool] = lambda folder, identifier: True) -> None:
+                 may_grant: Callable[[str, str], bool] = lambda folder, identifier: True,
+                 identities: tuple[Identity, Identity] | None = None) -> None:
         """`may_grant` decides whether an identifier gets its rights to a recreated folder.
-        Denials always return."""
+        Denials always return. `identities` are those of `then` and `now`."""
         self.then, self.now, self.result, self.progress = then, now, result, progress
         self.may_grant = may_grant
+        self.is_secured_since = bool(identities and identities[1].was_secured_since(identities[0]))
+        self.had_pauses = bool(identities and identities[0].has_pauses)
+        self.omissions: list[str] = []
         self.texts: dict[str, bytes] = {}  # of what was put back: see read_texts()
         self.present: dict[str, list[Known]] = {}  # by folder, the backup's messages that are there
         self.twins: set[tuple[str, int]] = set()   # the folders and UIDs of those that got no copy
@@ -202,15 +213,25 @@ class Back:
             return False
         return True
 
+    def omit_suspect(self, what: str) -> None:
+        text = "%s of %s: %s" % (what, self.result.account, INTRUDER)
+        if text not in self.omissions:
+            self.omissions.append(text)
+            say("warning: not restoring " + text)
+
     def annotations(self, name: str) -> None:
         """Those that are missing now; of the account itself, if there is no name."""
         here = annotations_of(self.now, name)
         # Sieve scripts belong together, and so do identities and the vacation response.
         has_own = {entry.startswith(JMAP) for entry in here if entry.startswith(OURS)}
         for entry, value in annotations_of(self.then, name).items():
-            if (entry not in here and entry not in (SPECIAL_USE, MARK, SENT)
-                    and not entry.startswith(SENDING)
-                    and not (entry.startswith(OURS) and entry.startswith(JMAP) in has_own)):
+            if (entry in here or entry in (SPECIAL_USE, MARK, SENT) or entry.startswith(SENDING)
+                    or (entry.startswith(OURS) and entry.startswith(JMAP) in has_own)):
+                continue
+            suspect = next((what for start, what in SUSPECT.items() if entry.startswith(start)), "")
+            if suspect and (self.is_secured_since or (self.had_pauses and not name)):
+                self.omit_suspect(suspect + (name and " of the folder " + name))
+            else:
                 self.change(b"SETMETADATA %s (%s %s)" % (wire_name(name), quote(entry),
                                                          quote(value)),
                             "%s: cannot restore the annotation %s" % (name or "account", entry))
@@ -222,6 +243,9 @@ class Back:
             is_denial = who.startswith("-")
             if name_key(who.removeprefix("-")) == name_key(self.now.account) or not (
                     is_denial or self.may_grant(name, who)):
+                continue
+            if self.is_secured_since and not is_denial:
+                self.omit_suspect("the rights of %s to the folder %s" % (who, name))
                 continue
             is_set = self.change(
                 b"SETACL %s %s %s" % (wire_name(name), quote(who), quote(guests[who])),

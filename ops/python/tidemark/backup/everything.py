@@ -333,6 +333,13 @@ def is_of_retired_site(program: str, work: str) -> bool:
     return False
 
 
+def warn_of_securing() -> None:
+    """Only the lost or deleted account knew whether it was secured after the backup."""
+    say("warning: passwords, forwarding, filters and shares are as in the backup. If an account "
+        "was secured after it, the intruder has access again, so repeat `%s secure NAME`"
+        % command_of("account"))
+
+
 def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool,
                 cluster: str) -> int:
     parts, path = parts_at(vaults, moment, cluster), os.path.abspath(path)
@@ -358,6 +365,7 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         % (path, time_text(max(reached)),
            " (for some accounts, as of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
+    warn_of_securing()
     if is_retired:
         say("warning: this backup is of a retired site, so the server will refuse logins and defer "
             "mail. If no other site has taken over, run `%s resume --force` after the start"

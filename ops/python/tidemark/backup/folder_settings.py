@@ -5,7 +5,8 @@ import base64
 from contextlib import closing
 
 from tidemark.admin import Json, Refused
-from tidemark.backup.back import OURS, SENDING, SENT, SPECIAL_USE
+from tidemark.backup.back import INTRUDER, OURS, SENDING, SENT, SPECIAL_USE
+from tidemark.backup.identity import find_identity
 from tidemark.backup.recreation import Recreation
 from tidemark.backup.saved import SavedAccount
 from tidemark.backup.session import Session
@@ -83,6 +84,7 @@ def has_entry(session: Session, folder: str, who: str) -> bool:
 
 def grant(r: Recreation, owner: SavedAccount, rights: list[tuple[str, Json]]) -> None:
     """Denials come first, so that no user ever has more rights than before."""
+    now = None if owner in r.closed else find_identity(r.admin, owner.name)
     with closing(r.server.account(owner.name)) as session:
         for folder, entry in sorted(rights, key=lambda one: str(one[1]["identifier"])[0] != "-"):
             who = grantee(r, owner, folder, entry)
@@ -90,6 +92,9 @@ def grant(r: Recreation, owner: SavedAccount, rights: list[tuple[str, Json]]) ->
             what = "the rights of %s to the folder %s of %s" % (who, folder, owner.name)
             if who and entry.get("paused"):
                 r.omit(what, "securing had paused them")
+                continue
+            if who and who[0] != "-" and now and now.was_secured_since(owner.identity):
+                r.omit(what, INTRUDER)
                 continue
             with r.trying(what):
                 if who and not has_entry(session, folder, who):

@@ -3,7 +3,7 @@ name at different times."""
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from tidemark.admin import AdminError
 from tidemark.migrate.admin import Admin, page_of
@@ -13,7 +13,7 @@ NAME_REPAIR_SECONDS = 30
 
 @dataclass(frozen=True)
 class Identity:
-    """The values that never change during the life of an account.
+    """The values that never change during the life of an account, and its last securing.
 
     The id alone is not enough, because another cluster uses the same ids. The creation time alone
     is not enough, because a script can recreate an account within one second.
@@ -22,6 +22,8 @@ class Identity:
     id: tuple[int, int] | None  # the partition and the id in it; None if the node is too old
     renamed: bool = False  # it was renamed, or has a name that a renamed account has released
     origin: str = ""  # the lineage() of the deleted account that this one recreates
+    secured: int = field(default=0, compare=False)  # unix seconds; 0: never
+    has_pauses: bool = field(default=False, compare=False)  # that have not been confirmed
 
     def is_same(self, other: Identity) -> bool:
         return self.created == other.created and (
@@ -33,6 +35,9 @@ class Identity:
 
     def has_same_user(self, other: Identity) -> bool:
         return self.is_same(other) or self.lineage() == other.lineage()
+
+    def was_secured_since(self, backup: Identity) -> bool:
+        return self.secured > backup.secured
 
 
 def identity_of(admin: Admin, name: str) -> Identity:
@@ -49,7 +54,8 @@ def identity_of(admin: Admin, name: str) -> Identity:
             raise
     return Identity(account["created"],
                     (account["partition"], account["id"]) if "id" in account else None,
-                    account.get("renamed", False), account.get("origin", ""))
+                    account.get("renamed", False), account.get("origin", ""),
+                    account.get("secured") or 0, bool(account.get("paused")))
 
 
 def find_identity(admin: Admin, name: str) -> Identity | None:

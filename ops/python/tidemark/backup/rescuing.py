@@ -15,7 +15,7 @@ from tidemark.backup.back import Back, known
 from tidemark.backup.cold_faults import find_pack_losses
 from tidemark.backup.commands import guarded, tell
 from tidemark.backup.healing import Healing, find_unreadable
-from tidemark.backup.identity import Identity, await_identity, find_identity
+from tidemark.backup.identity import Identity, await_identity, find_identity, identity_of
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.private_server import DamagedPartitions
 from tidemark.backup.session import Server, Session
@@ -63,7 +63,8 @@ class Rescue:
         self.healed += len(healing.healed)
         return healing.problems()
 
-    def add_missing(self, there: Server, then: Session, now: Session, result: Result) -> None:
+    def add_missing(self, there: Server, then: Session, now: Session, result: Result,
+                    identity: Identity) -> None:
         def refuse_rights(folder: str, identifier: str) -> bool:
             """The owner may have revoked them since, or the name may have a new holder."""
             say("%s: the recreated folder %s is no longer shared with %s"
@@ -75,7 +76,8 @@ class Rescue:
         moment, before = Moment(then, present), result.added
         emailids: set[str] = set()
         with Progress(now.name + ": rescuing messages", 0, number_text) as progress:
-            back = Back(then, now, result, progress.add, refuse_rights)
+            back = Back(then, now, result, progress.add, refuse_rights,
+                        (identity, identity_of(self.here.admin, now.name)))
             for folder in sorted(back.there):
                 messages = known(then.open(folder))
                 emailids.update(m.emailid for m in messages)
@@ -94,7 +96,7 @@ class Rescue:
         with closing(there.account(name)) as then:
             if current := self.current_name(name, identity):
                 with closing(self.here.account(current)) as now:
-                    self.add_missing(there, then, now, result)
+                    self.add_missing(there, then, now, result, identity)
             elif count := sum(box.state.messages for box in then.mailboxes().values()):
                 why = ("another account has its name now. If that belongs to the same user,"
                        if find_identity(self.here.admin, name) else

@@ -16,7 +16,7 @@ from tidemark.backup.cold_faults import PackLosses, find_pack_losses
 from tidemark.backup.commands import guarded, tell
 from tidemark.backup.coverage import listed_as_lacking, substitutes_for
 from tidemark.backup.deleted_mail import restore_deleted_mail
-from tidemark.backup.everything import restore_all
+from tidemark.backup.everything import restore_all, warn_of_securing
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, await_identity, identity_of, name_in_backup
 from tidemark.backup.outdated import Outdated
@@ -97,11 +97,12 @@ class Restoring:
         return tell(self.results, {"healed": self.healed})
 
     def account(self, then: Tidemark, now: Session, name: str, at: int,
-                is_successor: bool = False) -> Result:
-        """`is_successor`: the backup's account was deleted, so all its folders are needed."""
+                identities: tuple[Identity, Identity]) -> Result:
+        """If the backup's account was deleted, all its folders are needed."""
+        is_successor = not identities[0].is_same(identities[1])
         result = Result(name)
         progress = Progress(name + ": restoring messages", 0, number_text)
-        back = Back(then, now, result, progress.add)
+        back = Back(then, now, result, progress.add, identities=identities)
         only_flags = self.options.flags and not self.options.into
         beside = "" if self.options.into or only_flags else MADE + time.strftime(
             "%Y-%m-%d %H.%M/", time.localtime(at))
@@ -116,6 +117,7 @@ class Restoring:
                 back.annotations("")
             if is_complete:
                 restore_deleted_mail(back)
+        self.not_restored += back.omissions
         if self.options.flags:
             say("%s: reset the flags of %s to their state at %s"
                 % (name, counted(result.changed, "message", "messages"), time_text(at)))
@@ -137,6 +139,8 @@ class Restoring:
             self.recreated.update(name_key(account.name) for account in done.closed)
             self.not_restored += done.omissions
             names += done.names
+        if self.recreated:
+            warn_of_securing()
         return names
 
     def warn_if_earlier(self, then: Identity, now: Identity, name: str) -> None:
@@ -188,8 +192,7 @@ class Restoring:
                 self.warn_if_recreated(earlier, name)
                 then, now = there.account(called[name]), self.here.account(name)
                 try:
-                    self.results.append(self.account(then, now, name, reached,
-                                                     not earlier.is_same(current)))
+                    self.results.append(self.account(then, now, name, reached, (earlier, current)))
                 finally:
                     then.close()
                     now.close()

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from tidemark.backup.back import MADE, Back, Known, known
 from tidemark.backup.elsewhere import Elsewhere, is_in
-from tidemark.backup.identity import identity_of, is_name_reused, name_in_backup
+from tidemark.backup.identity import Identity, identity_of, is_name_reused, name_in_backup
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vanished import Last, Vanished, copied
@@ -27,6 +27,7 @@ ALL = "1:*"
 class Reviving:
     """`folders`: their names in lower case; none: all."""
     backup: tuple[Admin, float]  # the server and the time of the backup that account_at() has open
+    earlier: Identity            # of the account in it
 
     def __init__(self, program: str, here: Here, account: str, folders: set[str]) -> None:
         self.program, self.here, self.account, self.folders = program, here, account, folders
@@ -80,7 +81,7 @@ class Reviving:
 
     def is_in_backup(self, backup: Admin, name: str) -> bool:
         """Returns whether the backup's account with this name is the current account."""
-        found = identity_of(backup, name)
+        found = self.earlier = identity_of(backup, name)
         if found.is_same(self.identity):
             return True
         if not self.has_skipped_earlier:
@@ -118,7 +119,8 @@ class Reviving:
     def put_back(self, then: Tidemark, box: Target, some: list[Known]) -> None:
         """Also if the folder has another name now."""
         with Progress("restoring messages", len(some), number_text) as progress:
-            back = Back(then, self.now, self.result, progress.add, self.may_grant)
+            back = Back(then, self.now, self.result, progress.add, self.may_grant,
+                        (self.earlier, self.identity))
             into = self.names.get(box.number, box.name)
             kept = [m.emailid for m in some if m.emailid in self.kept]
             back.put_back(then.open(box.name), box.name,

@@ -52,7 +52,8 @@ class SavedAccount:
         self.id: int = row["id"]
         self.name: str = row["current_name"] or self.key
         self.former_names: list[str] = row["former_names"]
-        self.identity = Identity(row["created"], (partition, self.id), origin=row["origin"])
+        self.identity = Identity(row["created"], (partition, self.id), origin=row["origin"],
+                                 secured=row["secured"])
         self.addresses = words_of(line["annotations"].get(ADDRESSES, ""))
         self.rights: list[tuple[str, Json]] = [
             (name, entry) for name, folder in line["folders"].items() if folder["rights"]
