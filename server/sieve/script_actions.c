@@ -8,10 +8,12 @@ static const struct action_command {
 	const char *name;
 	bool sends;
 	bool has_target; /* as its last argument */
+	bool removes;
 } action_commands[] = {
-	{ "redirect", true, true }, { "notify", true, true },     { "fileinto", false, true },
-	{ "include", false, true }, { "vacation", false, false }, { "discard", false, false },
-	{ "reject", false, false }, { "ereject", false, false },
+	{ "redirect", true, true, false },   { "notify", true, true, false },
+	{ "fileinto", false, true, false },  { "include", false, true, false },
+	{ "vacation", false, false, false }, { "discard", false, false, true },
+	{ "reject", false, false, true },    { "ereject", false, false, true },
 };
 
 static bool has_at(struct span s, size_t at, const char *text)
@@ -98,7 +100,8 @@ bool script_next_action(struct span *rest, struct script_action *ret)
 			command = action_named(value);
 	if (command == NULL)
 		return false;
-	*ret = (struct script_action){ command->name, command->sends, span_str("") };
+	*ret = (struct script_action){ command->name, command->sends, command->removes,
+				       span_str("") };
 	while (token != SIEVE_SEMICOLON && rest->bytes > 0) {
 		token = take_sieve_token(rest, &value);
 		if (token == SIEVE_STRING && command->has_target)

@@ -11,6 +11,7 @@
 struct script_action {
 	const char *command; /* in lower case */
 	bool sends;          /* to an address of the script's choice */
+	bool removes;        /* the message from the account */
 	struct span target;  /* an address, a folder or a script, as written; may be empty */
 };
 

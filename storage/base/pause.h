@@ -8,7 +8,7 @@
 /* These bits are stored. */
 enum pause {
 	PAUSE_FORWARDING = 1 << 0,
-	PAUSE_FILTERS = 1 << 1, /* redirect, notify and vacation in the user's scripts */
+	PAUSE_FILTERS = 1 << 1, /* redirect, notify, reject and vacation in the user's scripts */
 	PAUSE_VACATION = 1 << 2,
 	PAUSE_ALL = PAUSE_FORWARDING | PAUSE_FILTERS | PAUSE_VACATION,
 };

@@ -52,7 +52,7 @@ static bool is_sending_script(const char *entry, struct span text)
 	return entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, UINT32_MAX) &&
 	       (!entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, 1) ||
 		has_word(text, "redirect") || has_word(text, "notify") ||
-		has_word(text, "vacation") ||
+		has_word(text, "vacation") || has_word(text, "reject") ||
 		(has_word(text, "fileinto") && may_name_other_account(text)));
 }
 

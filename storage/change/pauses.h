@@ -10,7 +10,7 @@
  *        folders can therefore not delay the new password.
  *   PA4  A paused entry of an ACL has no rights. SetRights replaces it as if it were absent.
  *   PA5  A script that files into another account sends mail, because that account may be the
- *        intruder's.
+ *        intruder's. So does one that rejects, because the MTA then sends its text in a bounce.
  *
  * Thread: the partition's loop. */
 #ifndef STORAGE_CHANGE_PAUSES_H

@@ -102,6 +102,27 @@ def test_filing_continues_and_new_settings_are_not_paused(site: Site) -> None:
 
 
 @needs_sieve
+def test_a_rejection_is_paused_and_a_deletion_is_pointed_out(site: Site, tmp_path: Path) -> None:
+    user, script = site.user(), tmp_path / "refuse.sieve"
+    user.activate('if false { %s discard; } reject "Pay here";' % ('fileinto "a";' * 50))
+    answer = secure(user)
+    assert answer["review"]["paused"] == ["filters"] and "deletes mail" in str(answer["warnings"])
+    assert [each["command"] for each in answer["review"]["filters"][0]["actions"]][:2] == [
+        "discard", "reject"]
+    assert recipients(user) == [] and delivered(user) == 1
+    assert VISITOR + ": sending by filters is paused" in json.dumps(user.get("/trace"))
+    script.write_text('require "reject"; reject "No";')
+    original = Path(site.server.config).read_text()
+    site.reload(original.replace("\nsieve: {", '\nsieve: {before: "%s", ' % script))
+    try:
+        assert site.deliver(user) == 550
+    finally:
+        site.reload(original)
+    site.admin.checked("DELETE", user.page + "/pauses/filters")
+    assert site.deliver(user) == 550
+
+
+@needs_sieve
 @pytest.mark.parametrize("top", ["Other Users", r"Oth\er Users", "${top}"])
 def test_filing_into_another_account_is_paused(site: Site, top: str) -> None:
     user, spy = site.user(), site.user()

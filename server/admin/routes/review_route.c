@@ -172,22 +172,25 @@ static json_t *change_time_json(const Tm__MetadataList *entries, const char *nam
 	return admin_json_or_null(account_entry_time(entries, name));
 }
 
-/* The actions that send mail come first, so that the others cannot displace them. */
+/* The actions that send mail come first, and then those that remove it. Each kind has its own
+ * limit, so that none can displace another. */
 static json_t *filter_json(const struct script *script, struct span text, json_t *changed)
 {
-	json_t *sending = json_array(), *others = json_array();
+	json_t *sending = json_array(), *removing = json_array(), *others = json_array();
 	struct script_action action;
 	size_t count = 0;
 
 	for (; script_next_action(&text, &action); count++) {
-		json_t *list = action.sends ? sending : others;
+		json_t *list = action.sends ? sending : action.removes ? removing : others;
 
 		if (json_array_size(list) < REVIEW_ACTIONS_MAX)
 			(void)json_array_append_new(
 				list, json_pack("{s:s, s:o}", "command", action.command, "target",
 						script_text_json(action.target)));
 	}
+	(void)json_array_extend(sending, removing);
 	(void)json_array_extend(sending, others);
+	json_decref(removing);
 	json_decref(others);
 	return json_pack("{s:o, s:b, s:o, s:I, s:o}", "name", script_text_json(script->name),
 			 "active", script->active, "actions", sending, "more_actions",

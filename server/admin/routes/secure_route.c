@@ -1,6 +1,7 @@
 #include "server/admin/routes/secure_route.h"
 
 #include "server/admin/audit_entry.h"
+#include "server/admin/reports/admin_json.h"
 #include "server/admin/routes/account_password.h"
 #include "server/admin/routes/review_route.h"
 #include "server/auth/auth.h"
@@ -78,6 +79,18 @@ static void warn_of_factor(const struct securing *s, time_t created)
 				    when));
 }
 
+static bool has_discarding_filter(const json_t *review)
+{
+	const json_t *filter, *action;
+	size_t i, k;
+
+	json_array_foreach (json_object_get(review, "filters"), i, filter)
+		json_array_foreach (json_object_get(filter, "actions"), k, action)
+			if (strcmp(admin_json_text(action, "command"), "discard") == 0)
+				return true;
+	return false;
+}
+
 /* The owner's browser gets a new session, unless another change has followed. */
 static void on_secured_review(void *data, json_t *review, const Tm__AccountRow *row)
 {
@@ -91,6 +104,9 @@ static void on_secured_review(void *data, json_t *review, const Tm__AccountRow *
 					"changes that were made in its name."));
 	if (row != NULL && row->second_factor != NULL && s->pending->self == NULL)
 		warn_of_factor(s, row->second_factor->created);
+	if (has_discarding_filter(review))
+		add_warning(s, json_string("A filter deletes mail, and that is not paused. If an "
+					   "intruder wrote it, it must be removed."));
 	(void)json_object_set_new(s->answer, "review", review);
 	pending_resume(s->pending, answer_secured, s);
 	json_decref(s->answer);

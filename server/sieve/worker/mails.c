@@ -137,12 +137,28 @@ static int finish(const struct sieve_script_env *env, void *handle, const char *
 	return 1;
 }
 
+/* As after a paused redirect, the server keeps the message. */
+static void withhold_rejection(struct run *r)
+{
+	Tm__SieveMail *m = mem_alloc(sizeof(*m));
+
+	tm__sieve_mail__init(m);
+	m->redirected = true;
+	run_add((void ***)&m->recipients, &m->n_recipients, mem_strdup(r->request->sender));
+	run_add((void ***)&r->answer->withheld, &r->answer->n_withheld, m);
+}
+
+/* No script runs after the one that rejects, so `global` still describes that one. */
 static int reject(const struct sieve_script_env *env, const struct smtp_address *recipient,
 		  const char *reason)
 {
 	struct run *r = run_of(env);
 
 	(void)recipient;
+	if (r->request->pauses_scripts && !r->global) {
+		withhold_rejection(r);
+		return 0;
+	}
 	if (!r->answer->rejected)
 		r->answer->reason = mem_strdup(reason);
 	r->answer->rejected = true;

@@ -56,7 +56,8 @@ static void attribute_last_mail(const struct run *r, const Tm__SieveStep *s)
 static bool is_withheld(const struct run *r, const char *action, const char *script)
 {
 	return r->request->pauses_scripts && strchr(script, '/') == NULL &&
-	       (composes_mail(action) || strcmp(action, "redirect") == 0);
+	       (composes_mail(action) || strcmp(action, "redirect") == 0 ||
+		strcmp(action, "reject") == 0);
 }
 
 /* "NAME: line 12", or "line 12" of a script without a name. What no line asks for has no place. */
