@@ -10,7 +10,7 @@
  *        folders can therefore not delay the new password.
  *   PA4  A paused entry of an ACL has no rights. SetRights replaces it as if it were absent.
  *   PA5  A script that files into another account sends mail, because that account may be the
- *        intruder's.
+ *        intruder's. So does one that rejects, because the MTA then sends its text in a bounce.
  *
  * Thread: the partition's loop. */
 #ifndef STORAGE_CHANGE_PAUSES_H
@@ -23,6 +23,9 @@
 uint32_t pauses_due(const struct account *a);
 /* Applies PA2 to a change of the account's own annotations. */
 void pauses_end_replaced(struct evaluation *e, struct account *a, const Tm__SetMetadata *op);
+/* Returns whether such a change may make the account send mail. It errs toward true, but allows
+ * deactivating all scripts, and then deleting any. */
+bool pauses_may_start_sending(const struct account *a, const Tm__SetMetadata *op);
 enum evaluated evaluate_change_pause(struct evaluation *e, const Tm__ChangePause *op);
 
 #endif

@@ -52,7 +52,8 @@ MAIL = {"TABLE": "KEYWORD BODYREF MESSAGE FLAGS BODY SHAPE NOTE OWN COLD PACK"}
 REPORTED = {"DirectoryRow": "token push"}
 # These are compared, but in another form, or no request of this test sets them.
 COMPARED = {
-    "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain paused block_pauses",
+    "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain paused block_pauses "
+                  "disabled_elsewhere",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}
 # The routes of protocol 10 record their own times and authors.
@@ -346,8 +347,9 @@ def test_what_was_paused_does_not_come_back_to_life(shop):
     shop.ask("PUT", PAGE + "/access", {"blocked": "Spam", "pause_forwarding": True})
     shop.ops("backup")
     shop.server.admin.delete(ANN)
-    omitted, = shop.ops("restore", ANN, "--into")[1]["not_restored"]
-    assert "joe" in omitted and "paused" in omitted
+    said, result = shop.ops("restore", ANN, "--into")
+    omitted, = result["not_restored"]
+    assert "joe" in omitted and "paused" in omitted and "account secure NAME" in said
     review = shop.ask("GET", PAGE + "/review")
     assert (review["paused"], review["shares"]) == (["filters", "vacation"], [])
     assert shop.ask("GET", PAGE)["pause_forwarding"]
@@ -357,7 +359,7 @@ def test_what_was_paused_does_not_come_back_to_life(shop):
 def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
     shop.ops("backup")
     shop.server.admin.delete("joe")
-    assert "warning" not in shop.ops("restore", "joe", "--into")[0]
+    assert "before the deletion" not in shop.ops("restore", "joe", "--into")[0]
     shop.ops("backup")
     assert "a time before the deletion" in shop.ops("restore", "joe", "--into")[0]
 
@@ -365,7 +367,7 @@ def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
 def test_of_two_saved_accounts_with_one_name_only_the_newer_returns():
     def partition(key, created):
         row = {"name": key, "current_name": ANN, "id": 1, "former_names": [], "created": created,
-               "origin": ""}
+               "origin": "", "secured": 0}
         line = {"account": row, "annotations": {}, "folders": {}}
         return Partition([1, 1], [SavedAccount(line, created, selection)])
     selection = Selection({ANN}, set())
