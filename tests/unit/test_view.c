@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 
 #include <check.h>
+#include <time.h>
 
 enum { UIDS = 400, STEPS = 4000 };
 
@@ -337,6 +338,63 @@ START_TEST(views_are_small)
 }
 END_TEST
 
+/* Ranges of random lengths, whose gaps are expunged so that the bitmap has all kinds of parts. */
+START_TEST(long_ranges_are_intersected_exactly)
+{
+	struct test_random r = random_start("view ranges");
+	struct view v = { 0 };
+	struct uidset all = { 0 }, gone = { 0 }, got = { 0 }, want = { 0 };
+	uint32_t end = 1000 * 1000;
+
+	uidset_add_range(&all, 1, end);
+	view_reset(&v, &all, end + 1, (modseq){ 1 });
+	for (uint32_t u = 1; u <= end; u += 1 + random_below(&r, 2U << random_below(&r, 17)))
+		uidset_add(&gone, u);
+	for (uint32_t u = 300 * 1000; u < 310 * 1000; u += 2)
+		uidset_add(&gone, u);
+	uidset_subtract(&all, &gone);
+	view_hold(&v, &gone, (modseq){ 2 });
+	view_tell_vanished(&v, &gone);
+	for (int i = 0; i < 200; i++) {
+		uint32_t lo = 1 + random_below(&r, end);
+
+		uidset_clear(&got);
+		uidset_add_range(&got, lo, lo + random_below(&r, 2U << random_below(&r, 20)));
+		uidset_copy(&want, &all);
+		uidset_intersect(&want, &got);
+		view_intersect(&v, &got);
+		ck_assert(uidset_eq(&got, &want));
+	}
+	view_free(&v);
+	uidset_free(&all);
+	uidset_free(&gone);
+	uidset_free(&got);
+	uidset_free(&want);
+}
+END_TEST
+
+/* A queue has gaps at its head. Visiting each of these UIDs would take many seconds. */
+START_TEST(listing_a_view_does_not_visit_each_message)
+{
+	struct view v = { 0 };
+	struct uidset all = { 0 }, got = { 0 };
+
+	uidset_add(&all, 1);
+	uidset_add_range(&all, 3, 100 * 1000 * 1000);
+	uidset_add(&all, UINT32_MAX - 1);
+	view_reset(&v, &all, UINT32_MAX, (modseq){ 1 });
+	clock_t began = clock();
+
+	for (int i = 0; i < 50; i++)
+		view_uids(&v, &got);
+	ck_assert_int_lt(clock() - began, CLOCKS_PER_SEC);
+	ck_assert(uidset_eq(&got, &all));
+	view_free(&v);
+	uidset_free(&all);
+	uidset_free(&got);
+}
+END_TEST
+
 /* Many mailboxes, each asked for again and again: the view is always that of the set. */
 /* With a table or without: dense, with gaps, and so sparse that there is none. */
 START_TEST(many_numbers_are_those_of_each)
@@ -416,6 +474,8 @@ int main(void)
 	tcase_add_test(t, told_stays_below_what_is_held);
 	tcase_add_test(t, nothing_resolves_in_an_empty_mailbox);
 	tcase_add_test(t, views_are_small);
+	tcase_add_test(t, long_ranges_are_intersected_exactly);
+	tcase_add_test(t, listing_a_view_does_not_visit_each_message);
 	tcase_add_test(t, many_numbers_are_those_of_each);
 	tcase_add_test(t, cached_views_are_right);
 	suite_add_tcase(s, t);

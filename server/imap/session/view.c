@@ -158,7 +158,27 @@ static void put_ascending(const uint32_t *uids, uint32_t n, struct uidset *ret)
 		uidset_add(ret, uids[i]);
 }
 
-/* Put the view's UIDs in lo .. hi at the end of `ret`. */
+/* Returns a UID up to `hi` such that the view has all those from `last` to it. It is less than
+ * READ_AT_ONCE before the next gap or `hi`, and takes a logarithmic number of steps. */
+static uint32_t skip_neighbours(const struct view *v, uint32_t last, uint32_t hi)
+{
+	assert(last <= hi);
+	for (uint64_t step = READ_AT_ONCE; step >= READ_AT_ONCE;) {
+		uint64_t next = (uint64_t)last + 1;
+
+		if (step <= hi - last &&
+		    roaring_bitmap_range_cardinality(v->uids, next, next + step) == step) {
+			last += (uint32_t)step;
+			step *= 2;
+		} else {
+			step /= 2;
+		}
+	}
+	return last;
+}
+
+/* Put the view's UIDs in lo .. hi at the end of `ret`. The cost follows the number of gaps, not of
+ * messages, so a client can ask for the head of a long queue. */
 static void put_uids(const struct view *v, uint32_t lo, uint32_t hi, struct uidset *ret)
 {
 	roaring_uint32_iterator_t it;
@@ -180,6 +200,14 @@ static void put_uids(const struct view *v, uint32_t lo, uint32_t hi, struct uids
 		while (n > 0 && uids[n - 1] > hi)
 			n--;
 		put_ascending(uids, n, ret);
+		if (n == READ_AT_ONCE && uids[n - 1] - uids[0] == n - 1) {
+			uint32_t last = skip_neighbours(v, uids[n - 1], hi);
+
+			uidset_add_range(ret, uids[n - 1], last);
+			if (last == hi ||
+			    !roaring_move_uint32_iterator_equalorlarger(&it, last + 1))
+				return;
+		}
 	} while (n == READ_AT_ONCE);
 }
 
