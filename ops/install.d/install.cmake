@@ -29,6 +29,7 @@ foreach(page ops replication storage tests tests/mail)
 endforeach()
 install(FILES README.md ARCHITECTURE.md CHANGELOG.md DESTINATION share/doc/tidemark)
 install(DIRECTORY docs DESTINATION share/doc/tidemark)
+install(DIRECTORY ops/examples DESTINATION share/doc/tidemark/ops PATTERN __pycache__ EXCLUDE)
 install(FILES ops/install.d/sysusers.conf DESTINATION lib/sysusers.d RENAME tidemark.conf)
 install(FILES ops/install.d/complete.bash DESTINATION share/bash-completion/completions
 	RENAME tidemark)

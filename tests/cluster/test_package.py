@@ -104,6 +104,7 @@ def test_two_commands_make_a_mail_server(make_site, package):
                     "/usr/lib/tidemark/ops/monitoring/alerts.yml")
     site.sh(1, "cd /usr/share/doc/tidemark && ls CHANGELOG.md ops/*.md " +
             " ".join(set(named.split())))
+    site.sh(1, "python3 /usr/share/doc/tidemark/ops/examples/queue_worker.py --help")
     site.sh(1, "tidemark account add joe <<<plum-tree-42x")
     with machines.network_of(site.machines[1].pid), smtplib.LMTP("127.0.0.1", 24) as lmtp:
         lmtp.sendmail("a@example.org", ["joe@example.org"], b"Subject: first\r\n\r\nHello\r\n")
