@@ -269,6 +269,30 @@ COMMAND = Command(
                   this long (default 330).""", options.real, 330.0),
            DATA,
            OUT)),
+     Verb("queue", "compare a mailbox as a job queue with PostgreSQL", "bench.queues:main",
+          """Measures the whole cycle of a job of 500 bytes: enqueue, claim with a lease, read,
+          complete and remove. It starts one Tidemark node (TIDEMARKD selects another build) and a
+          private PostgreSQL server, with SKIP LOCKED and synchronous commits. If Debian's package
+          is missing, it is installed without its service. Each worker is a Python process on a
+          loopback socket that enqueues one job and completes one in turn. For Tidemark, it is the
+          example of docs/queues.md.
+
+          The queues first hold a backlog of --jobs jobs, and are measured again after all of those
+          were claimed, completed and removed in batches of 100. Each run alternates with one on
+          a new, empty server. CPU time includes writing rows, the search index and a checkpoint,
+          but not PostgreSQL's VACUUM. The exit code is 1 if a job is lost, changed or completed
+          twice. The results are also in queue.jsonl in the --out directory.""", (),
+          (Option("--jobs", "N", "The size of the backlog (default 1,000,000).", options.integer,
+                  1000000),
+           Option("--workers", "N,...", "The numbers of workers (default: 1,32).", default="1,32"),
+           Option("--servers", "A,B", "Any of tidemark, postgresql (default: both).",
+                  default="tidemark,postgresql"),
+           Option("--runs", "N", "The runs of each load (default 5).", options.integer, 5),
+           Option("--seconds", "S", "The load of each run (default 1).", options.real, 1.0),
+           Option("--settle", "S", """After removing the backlog, wait at least this long for the
+                  deletion of its bodies (default 130).""", options.real, 130.0),
+           DATA,
+           OUT)),
      Verb("cluster", "measure a running cluster", "bench.real_cluster:main",
           """Measures the rates and costs of a running cluster: flag updates, deliveries
           (APPEND without --lmtp) and messages of 10 MB. Give --server, --metrics and --lmtp

@@ -1,0 +1,40 @@
+"""`bench queue`, at a size that measures nothing."""
+from pathlib import Path
+
+import pytest
+from lib.benchmarks import bench
+from tidemark.bench import mail
+from tidemark.bench.client import Wrong
+from tidemark.bench.queue_tidemark import Mailbox
+from tidemark.bench.queue_workers import number_of
+from tidemark.bench.tool import read_results
+
+
+@pytest.mark.slow
+def test_both_queues_are_measured_in_both_states(tmp_path: Path) -> None:
+    done = bench(tmp_path, "queue", "--jobs", "250", "--workers", "3", "--runs", "2", "--seconds",
+                 "0.1", "--settle", "0.1")
+    assert done.returncode == 0, done.stderr
+    lines = read_results([tmp_path / "queue.jsonl"])[1:]
+    assert [(line["state"], line["server"]) for line in lines] == [
+        (state, server) for state in ("backlog", "used") for server in ("tidemark", "postgresql")]
+    assert all(line[queue]["jobs"] >= 6 and line[queue]["cpu_us"] > 0
+               for line in lines for queue in ("loaded", "empty"))
+    assert "backlog of 250" in done.stdout and "after 250 jobs" in done.stdout
+    assert [path.name for path in tmp_path.iterdir()] == ["queue.jsonl"]
+
+
+def test_a_changed_or_repeated_job_is_a_wrong_result() -> None:
+    queue = Mailbox({})
+    queue.count([number_of(mail.small(7)), 8])
+    with pytest.raises(Wrong, match="twice"):
+        queue.count([7])
+    with pytest.raises(Wrong, match="differs"):
+        number_of(mail.small(7)[:-1])
+
+
+@pytest.mark.parametrize("option, value", [("--workers", "1,0"), ("--servers", "redis"),
+                                           ("--jobs", "0")])
+def test_bad_options_are_refused(tmp_path: Path, option: str, value: str) -> None:
+    done = bench(tmp_path, "queue", "--servers", "tidemark", option, value)
+    assert done.returncode == 2 and option in done.stderr
