@@ -1,4 +1,6 @@
 """`bench queue`, at a size that measures nothing."""
+import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -10,18 +12,26 @@ from tidemark.bench.queue_workers import number_of
 from tidemark.bench.tool import read_results
 
 
+@pytest.fixture
+def folder() -> Iterator[Path]:
+    """PostgreSQL's user cannot enter pytest's folders."""
+    with tempfile.TemporaryDirectory() as name:
+        Path(name).chmod(0o711)
+        yield Path(name)
+
+
 @pytest.mark.slow
-def test_both_queues_are_measured_in_both_states(tmp_path: Path) -> None:
-    done = bench(tmp_path, "queue", "--jobs", "250", "--workers", "3", "--runs", "2", "--seconds",
+def test_both_queues_are_measured_in_both_states(folder: Path) -> None:
+    done = bench(folder, "queue", "--jobs", "250", "--workers", "3", "--runs", "2", "--seconds",
                  "0.1", "--settle", "0.1")
     assert done.returncode == 0, done.stderr
-    lines = read_results([tmp_path / "queue.jsonl"])[1:]
+    lines = read_results([folder / "queue.jsonl"])[1:]
     assert [(line["state"], line["server"]) for line in lines] == [
         (state, server) for state in ("backlog", "used") for server in ("tidemark", "postgresql")]
     assert all(line[queue]["jobs"] >= 6 and line[queue]["cpu_us"] > 0
                for line in lines for queue in ("loaded", "empty"))
     assert "backlog of 250" in done.stdout and "after 250 jobs" in done.stdout
-    assert [path.name for path in tmp_path.iterdir()] == ["queue.jsonl"]
+    assert [path.name for path in folder.iterdir()] == ["queue.jsonl"]
 
 
 def test_a_changed_or_repeated_job_is_a_wrong_result() -> None:

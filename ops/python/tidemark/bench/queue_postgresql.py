@@ -150,16 +150,17 @@ def connect_when_ready(server: subprocess.Popen[bytes], port: int, password: str
 @contextlib.contextmanager
 def running(folder: str) -> Iterator[Queue]:
     programs, port, password = programs_folder(), free_port(), secrets.token_hex(16)
+    data, password_file = os.path.join(folder, "data"), os.path.join(folder, "password")
     os.mkdir(folder, 0o700)
-    with open(os.path.join(folder, "password"), "w") as f:
+    with open(password_file, "w") as f:
         os.fchmod(f.fileno(), 0o644)
         f.write(password)
     with open(os.path.join(folder, "log"), "wb") as log:
         options: dict[str, Any] = {**unprivileged(folder), "stdout": log, "stderr": log}
-        subprocess.run([programs + "/initdb", "--pgdata=data", "--username=postgres", "--no-sync",
-                        "--auth=password", "--pwfile=password"], **options)
+        subprocess.run([programs + "/initdb", "-D", data, "--username=postgres", "--no-sync",
+                        "--auth=password", "--pwfile", password_file], **options)
         server = subprocess.Popen(
-            [programs + "/postgres", "-D", "data", "-p", str(port), *("--" + s for s in SETTINGS)],
+            [programs + "/postgres", "-D", data, "-p", str(port), *("--" + s for s in SETTINGS)],
             start_new_session=True, preexec_fn=die_with_parent, **options)
     try:
         if not (table := connect_when_ready(server, port, password)):

@@ -61,17 +61,19 @@ class Mailbox(Queue):
         with self.selected() as (_, exists):
             return exists
 
-    def settled_cpu_us(self) -> float:
+    def prepare(self) -> None:
         with self.selected() as (imap, exists):
             if exists > SEARCHED:  # On a busy machine, the indexer hurries only after a search.
                 imap.ask("SEARCH %d:* TEXT absent" % (exists - SEARCHED))
+
+    def settled_cpu_us(self) -> float:
         upkeep.settle([self.node])
         return process_cpu_us(self.node["pid"])
 
 
 @contextlib.contextmanager
-def running(folder: str) -> Iterator[Queue]:
-    node = LargeNode(os.path.abspath(programs.tidemarkd()), folder, {})
+def running(folder: str, index: bool) -> Iterator[Queue]:
+    node = LargeNode(os.path.abspath(programs.tidemarkd()), folder, {"search.index": index})
     with node.running() as addresses:
         node.admin.post("/accounts", {"name": "bench1", "password": "bench"})
         yield Mailbox(addresses)

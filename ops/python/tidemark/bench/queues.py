@@ -15,7 +15,7 @@ from .queue_workers import Queue, backlog, run, workers
 from .tool import Failed, machine, say
 from .upkeep import NODE_BYTES, require_space
 
-SERVERS = {"tidemark": queue_tidemark.running, "postgresql": queue_postgresql.running}
+SERVERS = ("tidemark", "postgresql")
 STATES = {"backlog": "backlog of {:,}", "used": "after {:,} jobs"}
 WORKERS_MAX = 256
 JOB_DISK_BYTES = 3000  # in each server, at most
@@ -59,8 +59,10 @@ def measure(queues: list[Queue], count: int, o: argparse.Namespace) -> dict[Queu
 def measure_states(names: list[str], counts: list[int], folder: str,
                    o: argparse.Namespace) -> list[Json]:
     def start(stack: contextlib.ExitStack, role: str) -> dict[str, Queue]:
-        return {name: stack.enter_context(SERVERS[name](os.path.join(folder, name + "-" + role)))
-                for name in names}
+        path = os.path.join(folder, role)
+        servers = {"tidemark": queue_tidemark.running(path + "-tidemark", not o.no_index),
+                   "postgresql": queue_postgresql.running(path + "-postgresql")}
+        return {name: stack.enter_context(servers[name]) for name in names}
     lines: list[Json] = []
     with contextlib.ExitStack() as stack:
         loaded = start(stack, "loaded")
@@ -79,8 +81,8 @@ def measure_states(names: list[str], counts: list[int], folder: str,
                     empty = start(controls, "%s-%d" % (state, len(lines)))
                     results = measure([*loaded.values(), *empty.values()], count, o)
                 lines += [{"run": "queue", "state": state, "size": o.jobs, "workers": count,
-                           "server": name, "loaded": results[loaded[name]],
-                           "empty": results[empty[name]]} for name in names]
+                           "server": name, "index": not o.no_index, "empty": results[empty[name]],
+                           "loaded": results[loaded[name]]} for name in names]
     return lines
 
 

@@ -287,6 +287,8 @@ COMMAND = Command(
            Option("--workers", "N,...", "The numbers of workers (default: 1,32).", default="1,32"),
            Option("--servers", "A,B", "Any of tidemark, postgresql (default: both).",
                   default="tidemark,postgresql"),
+           Option("--no-index", "", """Disable the search index, which a queue does not need. On a
+                  busy machine, waiting for it can take hours."""),
            Option("--runs", "N", "The runs of each load (default 5).", options.integer, 5),
            Option("--seconds", "S", "The load of each run (default 1).", options.real, 1.0),
            Option("--settle", "S", """After removing the backlog, wait at least this long for the
