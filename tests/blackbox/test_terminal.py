@@ -295,7 +295,9 @@ def test_a_list_is_shown_in_a_terminal_and_emptied_by_a_script(server, account, 
     piped = tmp_path / "stdout"
     for words, how in (["--clear"], {}), ([], {"stdin": os.devnull}), ([], {"stdout": piped}):
         run_account(verb, value)
-        assert run_account(verb, *words, **how)[1] == 0 and stored() == []
+        shown, code = run_account(verb, *words, **how)
+        assert code == 0 and stored() == []
+        assert ("They were: " + value in shown) == bool(how), shown
     assert piped.read_text() == '{"name":"%s","done":"changed"}\n' % account.name
 
 

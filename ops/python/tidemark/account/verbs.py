@@ -12,7 +12,8 @@ from tidemark.account_names import normal_name
 from tidemark.admin import Json, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain.hosted import warn_unless_hosted
-from tidemark.messages import Trouble, Usage, agrees, print_json, read_secret, warn_secret_shown
+from tidemark.messages import (Trouble, Usage, agrees, print_json, read_secret, say,
+                               warn_secret_shown)
 from tidemark.output import Text, is_interactive, print_result
 from tidemark.terminal import Terminal, clean
 
@@ -47,10 +48,16 @@ class Account:
         words = self.words()
         if self.said.clear and words:
             raise Usage("--clear cannot be combined with " + key)
-        if words or self.said.clear or not is_interactive():
-            self.change("PUT", page, {key: words}, sentence(self.name, words))
-        else:
+        is_bare = not words and not self.said.clear
+        if is_bare and is_interactive():
             self.show_field(key, [], sentence)
+            return
+        # An operator who adds "| less" has meant a query, and needs the list to undo this.
+        removed = self.admin.get(self.page).get(key) if is_bare and sys.stderr.isatty() else None
+        self.change("PUT", page, {key: words}, sentence(self.name, words))
+        if removed:
+            say(clean("warning: emptied the %s of %s, because stdin or stdout is not a terminal. "
+                      "They were: %s" % (key, self.name, " ".join(removed))))
 
     def show_field(self, key: str, default: Any, sentence: Callable[[str, Any], str]) -> None:
         account = self.admin.get(self.page)
