@@ -324,6 +324,16 @@ def test_a_switch_replaces_damaged_rows(main, standby):
     assert_consistent(standby.data)
 
 
+def test_a_retired_site_is_not_advised_to_make_backups(make_site, tmp_path):
+    main = make_site(env={"RUNTIME_DIRECTORY": str(tmp_path)}).start()  # as an installed service
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    standby.stop()
+    standby.succeed("switch")
+    shown = run_command(main.admin, "status").stderr
+    assert "was retired" in shown and "backup" not in shown and "lag" not in shown, shown
+
+
 def test_a_retired_site_ends_the_sessions_of_every_protocol(make_site):
     main = make_site()
     main.extra += "sieve: {enabled: true}\n"

@@ -7,7 +7,7 @@ from typing import Any
 from tidemark.cluster_state import WHY_MAX, Cluster
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
-from tidemark.standby.report import summary
+from tidemark.standby.report import is_site_retired, summary
 from tidemark.terminal import Terminal, clean, size_text, time_text
 from tidemark.troubles import Trouble, line_of
 
@@ -126,7 +126,10 @@ def shared_line(names: list[str]) -> list[str]:
 
 
 def lines_of_standby(status: dict[str, Any]) -> list[str]:
-    return ["  standby: " + summary(status["standby"])] if "standby" in status else []
+    """A retired site has only its standby's last report from before the switch."""
+    if "standby" not in status or is_site_retired(status):
+        return []
+    return ["  standby: " + summary(status["standby"])]
 
 
 def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,

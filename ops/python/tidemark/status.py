@@ -22,6 +22,7 @@ from tidemark.options import Display
 from tidemark.output import REPORTED, print_result, wants_text
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
+from tidemark.standby.report import is_site_retired
 from tidemark.terminal import Terminal
 from tidemark.troubles import (Trouble, abandoned_of, backups_of, encryption_of, reported_problems,
                                soon_of, trouble_of, troubles_of, undiagnosed, upgrade_of)
@@ -69,8 +70,12 @@ class Look:
         """Returns what the nodes diagnose, and for those that do not, what their metrics show."""
         found = [t for node, f in figures.items() if node not in self.healths
                  for t in soon_of(node, f, self.commands)]
-        found += backups_of(self.healths, figures, self.commands)
-        found += map(trouble_of, reported_problems(self.healths, self.cluster))
+        problems = reported_problems(self.healths, self.cluster)
+        if is_site_retired(self.status):  # Its backups could be mistaken for the new site's.
+            problems = [p for p in problems if p["check"] != "backup"]
+        else:
+            found += backups_of(self.healths, figures, self.commands)
+        found += map(trouble_of, problems)
         found += undiagnosed(self.healths, self.cluster, self.commands)
         return list({t.what: t for t in found}.values())
 

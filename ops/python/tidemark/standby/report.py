@@ -46,6 +46,10 @@ def unreadable_lines(result: Json) -> Iterator[str]:
             result["unreadable_count"], "message was", "messages were")
 
 
+def is_site_retired(status: Json) -> bool:
+    return bool(status.get("standby", {}).get("main_site") == "retired")
+
+
 def is_healthy(standby: Json) -> bool:
     return bool(standby["state"] == "following" and standby["main_site"] == "active" and
                 standby["lag_ms"] <= LAG_WARNING_MS and not standby["damaged"])
