@@ -64,6 +64,29 @@ static const char *read_open_logo(int fd, struct buf *ret)
 	return NULL;
 }
 
+static bool has_bytes_at(struct span image, size_t offset, const char *text)
+{
+	size_t n = strlen(text);
+
+	return image.bytes >= offset + n && memcmp(image.at + offset, text, n) == 0;
+}
+
+/* Returns why a browser would show nothing, or NULL. Browsers recognize the other formats by their
+ * content, but SVG only by its media type and its namespace. */
+static const char *image_fault(const char *path, struct span image)
+{
+	static const char xmlns[] = "http://www.w3.org/2000/svg";
+	bool is_svg = strcmp(brand_logo_type(span_str(path)), "image/svg+xml") == 0;
+	bool is_bitmap = has_bytes_at(image, 0, "\x89PNG") ||
+			 has_bytes_at(image, 0, "\xff\xd8\xff") || has_bytes_at(image, 8, "WEBP");
+
+	if (!is_svg)
+		return is_bitmap ? NULL : "it is not a PNG, JPEG or WebP image";
+	if (is_bitmap || g_strstr_len(image.at, (gssize)image.bytes, xmlns) == NULL)
+		return "it is not an SVG image in UTF-8 with xmlns=\"http://www.w3.org/2000/svg\"";
+	return NULL;
+}
+
 const char *brand_read_logo(const struct config *c, struct buf *ret)
 {
 	assert(c->brand.logo != NULL && ret->bytes == 0);
@@ -74,7 +97,7 @@ const char *brand_read_logo(const struct config *c, struct buf *ret)
 	const char *why = read_open_logo(fd, ret);
 
 	(void)close(fd);
-	return why;
+	return why != NULL ? why : image_fault(c->brand.logo, buf_span(ret));
 }
 
 const char *brand_logo_fault(const struct config *c)

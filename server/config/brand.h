@@ -16,9 +16,10 @@ void brand_put_signature(const struct config *c, struct buf *out);
 
 /* Returns the media type of an image file according to its name, or NULL if it is unsupported. */
 const char *brand_logo_type(struct span path);
-/* Reads brand.logo, which must be set, into an empty buffer. Returns why it cannot, or NULL. */
+/* Reads brand.logo, which must be set, into an empty buffer. Returns why it cannot be shown, or
+ * NULL. */
 const char *brand_read_logo(const struct config *c, struct buf *ret);
-/* Returns why brand.logo cannot be read, or NULL if it can or is not set. */
+/* Returns why brand.logo cannot be shown, or NULL if it can or is not set. */
 const char *brand_logo_fault(const struct config *c);
 
 #endif

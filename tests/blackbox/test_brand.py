@@ -19,6 +19,7 @@ from lib.waiting import wait_until
 pytestmark = pytest.mark.tidemark_only
 
 NAME, HELP = "Müller & <Co>: Mail, 100%", "https://example.org/help?a=1&b=2"
+SVG = b'<svg xmlns="http://www.w3.org/2000/svg"/>'
 
 
 @pytest.fixture(scope="module")
@@ -33,14 +34,20 @@ def site() -> Iterator[Site]:
     site.close()
 
 
+def check(folder: Path, option: str) -> "subprocess.CompletedProcess[str]":
+    (folder / "c").write_text("data: %s\nbrand:\n  %s\n" % (folder / "data", option))
+    return subprocess.run([binary(), "--config", folder / "c", "--check"], capture_output=True,
+                          text=True)
+
+
 def test_the_brand_is_public_and_survives_a_bad_logo(site: Site) -> None:
     site.server.wait_log("cannot show brand.logo")
     logo, c = Path(site.server.path("logo.svg")), console(site)
     brand = {"name": NAME, "color": "#FFcc00", "help_url": HELP, "logo": None}
     assert c.send("GET", "/brand.json")[1] == brand
-    logo.write_bytes(b"<svg/>")
+    logo.write_bytes(SVG)
     assert c.send("GET", "/brand.json")[1] == {
-        **brand, "logo": "data:image/svg+xml;base64," + base64.b64encode(b"<svg/>").decode()}
+        **brand, "logo": "data:image/svg+xml;base64," + base64.b64encode(SVG).decode()}
     logo.write_bytes(b"x" * (128 * 1024 + 1))
     assert c.send("GET", "/brand.json")[1] == brand
     logo.unlink()
@@ -56,10 +63,18 @@ def test_the_brand_is_public_and_survives_a_bad_logo(site: Site) -> None:
     ('help-url: "https://a\\nb"', 1), ("logo: /etc/tidemark/admin-token", 1), ("logo: a.png", 1),
     ("logo: /missing/logo.png", 0)])
 def test_a_bad_value_is_reported(tmp_path: Path, option: str, status: int) -> None:
-    (tmp_path / "c").write_text("data: %s\nbrand:\n  %s\n" % (tmp_path / "data", option))
-    done = subprocess.run([binary(), "--config", tmp_path / "c", "--check"], capture_output=True,
-                          text=True)
+    done = check(tmp_path, option)
     assert bool(done.returncode) == status and "brand." + option.partition(":")[0] in done.stderr
+
+
+@pytest.mark.parametrize("name, content, is_image", [
+    ("a.svg", b"\xef\xbb\xbf" + SVG, True), ("a.svg", b"<svg/>", False), ("a.png", SVG, False),
+    ("a.svg", b"\x89PNG\r\n", False), ("a.PNG", b"\x89PNG\r\n", True),
+    ("a.png", b"\xff\xd8\xff\xe0", True), ("a.webp", b"RIFF\0\0\0\0WEBP", True)])
+def test_a_logo_that_no_browser_shows_is_reported(tmp_path: Path, name: str, content: bytes,
+                                                  is_image: bool) -> None:
+    (tmp_path / name).write_bytes(content)
+    assert ("brand.logo" in check(tmp_path, "logo: %s" % (tmp_path / name)).stderr) != is_image
 
 
 def test_the_authenticator_app_shows_the_name(site: Site) -> None:
