@@ -71,6 +71,11 @@ static const struct http_route routes[] = {
 	  .is_public = true,
 	  .body_max_bytes = AUTODISCOVER_REQUEST_MAX_BYTES,
 	  .run = autodiscover_post },
+	{ .path = "/AutoDiscover/AutoDiscover.xml",
+	  .methods = HTTP_POST,
+	  .is_public = true,
+	  .body_max_bytes = AUTODISCOVER_REQUEST_MAX_BYTES,
+	  .run = autodiscover_post },
 	{ .path = NULL },
 };
 

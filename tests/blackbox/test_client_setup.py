@@ -20,7 +20,7 @@ def test_outlook_gets_the_preferred_servers(site: Site) -> None:
     request = outlook_request("\n o'neil&amp;&lt;x&gt;%s@bücher.example ")
     prefixed = request.replace(b"EMailAddress", b"a:EMailAddress")
     with site.reloaded_with(OPTIONS):
-        for path, body in zip(AUTODISCOVER_PATHS, (request, b"\xef\xbb\xbf" + prefixed)):
+        for path, body in zip(AUTODISCOVER_PATHS, (request, b"\xef\xbb\xbf" + prefixed, request)):
             status, answer = autodiscover(site.address("jmap"), body, path)
             found = [[each.findtext("{*}" + key)
                       for key in ("Type", "Server", "Port", "Encryption", "LoginName")]

@@ -6,7 +6,8 @@ from typing import Any
 
 SCHEMAS = "http://schemas.microsoft.com/exchange/autodiscover/"
 OUTLOOK = SCHEMAS + "outlook/responseschema/2006a"
-AUTODISCOVER_PATHS = "/autodiscover/autodiscover.xml", "/Autodiscover/Autodiscover.xml"
+AUTODISCOVER_PATHS = ("/autodiscover/autodiscover.xml", "/Autodiscover/Autodiscover.xml",
+                      "/AutoDiscover/AutoDiscover.xml")
 PROFILE = "/me/apple-profile"
 
 
