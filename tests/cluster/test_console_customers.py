@@ -11,19 +11,32 @@ from lib.authenticator import enroll
 from lib.browser import Browser
 from lib.client_setup import mail_payload
 from lib.consolec import Console
-from lib.consoles import JARGON, sign_in
+from lib.consoles import JARGON, page_of, sign_in
 from lib.guard_site import HAS_SIEVE, MASTER, Site
 from lib.managesievec import Sieve
 from lib.waiting import wait_until
 
-NAME, HELP = "<b>Harbor</b> Mail", "https://help.example/#/me/storage"
-LOGO = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 1"><circle r="1"/></svg>'
+NAME, HELP = "<b>Harbor</b> Communications", "https://help.example/#/me/storage"
+LOGO = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 6 1"><circle r="1"/></svg>'
+IPV6 = "2a02:8084:d6c0:9d80:b0d4:8c6e:a0b8:d00d"
+# Texts of warnings and traces that take an outage or a long time to cause.
+RARE_REPORTS = [
+    "The account's imap clients were throttled on node 2 today: 9 commands, 0.1 GB, which exceeds "
+    "limits.traffic",
+    "Node 2 is unreachable, so its sessions and recent activity are missing from this report",
+    "INBOX got a new UIDVALIDITY at 10:15: clients will download all messages there again",
+    "Incoming messages were deferred: the account's partition is unavailable, from a@b.example; "
+    "the MTA retries them (at 10:15)",
+    "The last login from ::1 failed at 10:15: the client chose SCRAM, which cannot verify an "
+    "application password (remove it from auth.mechanisms), or the password is wrong",
+    "submitted for sending; not sent: the relay is unavailable", "Bulwark (JMAP), 192.0.2.7"]
+TECHNICAL = JARGON + r"|tidemark |uidvalidity|limits\.|auth\."
 # Returns the words of the page that continue on another line.
 BROKEN_WORDS = r"""() => {
-  const texts = document.createTreeWalker(document.querySelector('main'), NodeFilter.SHOW_TEXT);
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   const broken = [], range = new Range();
   while (texts.nextNode()) {
-    for (const word of texts.currentNode.data.matchAll(/\S*@\S*|\w+/g)) {
+    for (const word of texts.currentNode.data.matchAll(/\S*@\S*|[\w:]+/g)) {
       range.setStart(texts.currentNode, word.index);
       range.setEnd(texts.currentNode, word.index + word[0].length);
       if (range.getClientRects().length > 1) broken.push(word[0]);
@@ -79,6 +92,29 @@ def is_readable(phone: Browser) -> bool:
     return min(contrast(*colors[:2]), contrast(*colors[2:])) >= 4.5
 
 
+def check_a_domain_administrator(site: Site, phone: Browser) -> None:
+    user, boss = site.user(messages=1), site.user()
+    boss.put("/role", {"role": "domain-admin"})
+    user.imap("SELECT INBOX", "STORE 1 +FLAGS (\\Deleted)", "EXPUNGE")
+    user.activate('reject "No";')
+    site.admin.checked("POST", user.page + "/secure", {})
+    assert site.deliver(user) == 250
+    far = Console(site.server.ports["console"], X_Forwarded_For=IPV6, X_Forwarded_Proto="https")
+    assert far.try_login(user.name) == 401
+    phone.call("Network.clearBrowserCookies")
+    open_sign_in(phone, site)
+    sign_in(phone, boss.name, "pw")
+    phone.see("New account")
+    for tab, texts in (("", [IPV6, "A filter could not send"]), ("/mail", ["whether a backup"])):
+        phone.go(page_of(user.name, tab))
+        phone.see(*texts)
+        assert not re.search(TECHNICAL, phone.text()), tab
+        assert phone.run(BROKEN_WORDS) == [], tab
+    for text in phone.run("async texts => texts.map((await import('./wording.js')).reportText)",
+                          RARE_REPORTS):
+        assert not re.search(TECHNICAL, text)
+
+
 @pytest.mark.ci
 @pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
 def test_a_customer_sees_the_brand_and_plain_words(site: Site, phone: Browser) -> None:
@@ -96,7 +132,7 @@ def test_a_customer_sees_the_brand_and_plain_words(site: Site, phone: Browser) -
     assert "token" not in phone.text() and is_readable(phone)
     assert phone.run("() => [document.title, document.querySelector('main a').href]") == [
         "Sign in – " + NAME, HELP]
-    phone.until("() => document.querySelector('.brand img').width === 56")
+    phone.until("() => document.querySelector('.brand img').width === 168")
     sign_in(phone, user.name, "pw")
     phone.see("An administrator of " + NAME)
     for page, text in (("audit", "storage: 1 GB"), ("password", "tablet"),
@@ -106,6 +142,7 @@ def test_a_customer_sees_the_brand_and_plain_words(site: Site, phone: Browser) -
         phone.settle()
         assert not re.search(JARGON, phone.text()), page
         assert phone.run(BROKEN_WORDS) == [], page
+    check_a_domain_administrator(site, phone)
 
 
 @pytest.mark.slow

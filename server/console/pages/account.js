@@ -4,9 +4,10 @@ import { foldersCard, usageTiles } from './account_tables.js';
 import { KEEP_DELETED_DAYS } from './accounts.js';
 import { accountAliasesCard } from './aliases.js';
 import { ROLES, SCOPES, domainLink, may } from './api.js';
-import { h } from './dom.js';
+import { h, keepAddresses } from './dom.js';
 import { counted, date, domainOf, size, time } from './format.js';
 import { button, card, columns, facts, notice, rowButton } from './widgets.js';
+import { reportText } from './wording.js';
 
 export const keepDeletedButton = (account, label) =>
   !account.isOwn &&
@@ -88,7 +89,7 @@ export function warningsSection({ isOwn, odd = [], quota }) {
         'A full account cannot receive mail. Delete large messages in your mail client, and then empty the trash.',
       ),
     );
-  const warnings = odd.map(each => h('li', each.text));
+  const warnings = odd.map(each => h('li', keepAddresses(reportText(each.text))));
   return odd.length > 0 && notice('warn', counted(odd.length, 'warning'), h('ul', warnings));
 }
 

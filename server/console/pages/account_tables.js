@@ -1,10 +1,10 @@
 // account_tables.js: the tables about an account, as `tidemark account show` prints them. Each
 // function takes the result of GET /accounts/NAME or GET /me.
 import { isCustomer } from './api.js';
-import { h, joined } from './dom.js';
+import { h, joined, keepAddresses } from './dom.js';
 import { capitalized, counted, number, size, time } from './format.js';
 import { badge, bar, card, muted, table, tiles, usage } from './widgets.js';
-import { programName, serviceName } from './wording.js';
+import { programName, reportText, serviceName } from './wording.js';
 
 const ROWS_AT_FIRST = 8;
 const LOGIN_FAILURES = {
@@ -63,6 +63,7 @@ const DELIVERIES = {
   submitted: 'Sent by JMAP to',
   'submission-failed': 'JMAP could not send to',
 };
+const PLAIN_DELIVERIES = { submitted: 'Sent to', 'submission-failed': 'Could not send to' };
 const CHANGES = {
   removed: 'Moved or deleted',
   expunged: 'Deleted',
@@ -195,8 +196,12 @@ export const deliveriesCard = (title, rows, about) =>
     title,
     rows,
     [
-      ['Result', each => DELIVERIES[each.what] ?? each.what],
-      ['Detail', each => each.tried || each.detail, 'wide'],
+      [
+        'Result',
+        each =>
+          (isCustomer() && PLAIN_DELIVERIES[each.what]) || (DELIVERIES[each.what] ?? each.what),
+      ],
+      ['Detail', each => keepAddresses(each.tried || reportText(each.detail ?? '')), 'wide'],
       ['Last', latest, 'wide'],
     ],
     { about },
@@ -216,7 +221,7 @@ export const otherCards = account => [
     [
       'By',
       each =>
-        each.program ||
+        (each.program && reportText(programName(each.program))) ||
         (each.service === 'rule' ? 'The folder’s retention rule' : service(each) || 'Not recorded'),
     ],
     ['IP address', each => each.address, 'ip'],

@@ -16,7 +16,10 @@ async function offer({ profile }, warning) {
       'ol.steps',
       h('li', h('a.button.primary', { href, download: 'mail.mobileconfig' }, 'Download profile')),
       h('li', 'Open the downloaded file, unless the device has already done so.'),
-      h('li', 'Open Settings, choose “Profile Downloaded”, and then “Install”.'),
+      h(
+        'li',
+        'Open Settings, choose “Profile Downloaded”, and then “Install”. On a Mac, search System Settings for “Profiles”.',
+      ),
     ),
     h('p.muted', 'The device notes that the profile is not signed. It only adds this account.'),
     warning && notice('warn', '', warning),

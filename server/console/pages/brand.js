@@ -16,7 +16,7 @@ const logo = () => brand.logo ?? (brand.name ? null : 'icon.svg');
 export const setTitle = page => (document.title = `${page} – ${name()}`);
 
 export const brandHeader = more =>
-  h('div.brand', logo() && h('img', { src: logo(), alt: '' }), h('bdi', name()), more);
+  h('div.brand', h('div', logo() && h('img', { src: logo(), alt: '' }), h('bdi', name())), more);
 
 // Returns a link to the operator's help, or null if there is none.
 export const helpLink = (...content) =>

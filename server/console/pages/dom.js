@@ -44,9 +44,15 @@ export function sentence(parts, ...names) {
   return parts.map((part, i) => [part, i < names.length && list(names[i])]);
 }
 
-// Returns a sentence from the server, in which no mail address breaks at a hyphen.
+const LONG_IPV6 = /([\da-f]{1,4}::?){5}/i;
+
+// Returns a sentence from the server, in which no mail address breaks at a hyphen, and an IPv6
+// address fits on a phone's line.
 export const keepAddresses = text =>
-  text.split(/(\s+)/).map(word => (word.includes('@') ? h('span.address', word) : word));
+  text.split(/(\s+)/).map(word => {
+    if (word.includes('@')) return h('span.address', word);
+    return LONG_IPV6.test(word) ? h('span.address.ip', word) : word;
+  });
 
 // Returns the items with a separator between them, without the empty ones.
 export function joined(items, separator) {

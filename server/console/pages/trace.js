@@ -9,6 +9,7 @@ import { ask } from './forms.js';
 import { changed, refresh } from './router.js';
 import { liveSearch } from './search.js';
 import { badge, button, card, copyable, empty, notice, toast } from './widgets.js';
+import { reportText } from './wording.js';
 
 const PAGE_MESSAGES = 25;
 const MESSAGES_MAX = 200;
@@ -41,8 +42,8 @@ const timeline = steps =>
         h('time', time(step.when)),
         h(
           'div',
-          h('p', keepAddresses(capitalized(step.text))),
-          step.by && h('p.muted', keepAddresses(`by ${step.by}`)),
+          h('p', keepAddresses(capitalized(reportText(step.text)))),
+          step.by && h('p.muted', keepAddresses(`by ${reportText(step.by)}`)),
         ),
       ),
     ),
@@ -60,11 +61,11 @@ function detailsOf(account, message) {
     [
       labeled('From ', message.from_name || from),
       message.from_name && labeled('', from),
-      sender !== from && labeled('envelope sender ', sender),
+      sender !== from && labeled(isCustomer() ? 'return address ' : 'envelope sender ', sender),
       labeled('to ', recipient),
       bytes && h('span.detail', size(bytes)),
       !account.isOwn && labeled('Message-ID ', id),
-      labeled('queue ID ', queueId),
+      !isCustomer() && labeled('queue ID ', queueId),
     ],
     ' · ',
   );
@@ -108,6 +109,18 @@ function restoreAll(account, messages) {
   );
 }
 
+const backupAdvice = command =>
+  isCustomer()
+    ? notice('info', '', h('p', 'Ask ', helpDesk(), ' whether a backup has this message.'))
+    : h(
+        'div.field',
+        h(
+          'p',
+          'No copy is in the Deleted mail folder. An operator can recover it from the backups with this command:',
+        ),
+        copyable(command),
+      );
+
 function messageCard(account, message) {
   const { folders, steps, notes, undelete } = message;
   const place =
@@ -137,17 +150,8 @@ function messageCard(account, message) {
     h(
       'div.stack',
       timeline(steps),
-      notes.map(note => notice('info', '', capitalized(note))),
-      !message.restore &&
-        undelete &&
-        h(
-          'div.field',
-          h(
-            'p',
-            'No copy is in the Deleted mail folder. An operator can recover it from the backups with this command:',
-          ),
-          copyable(undelete),
-        ),
+      notes.map(note => notice('info', '', keepAddresses(capitalized(reportText(note))))),
+      !message.restore && undelete && backupAdvice(undelete),
     ),
   );
   element.classList.add('message');

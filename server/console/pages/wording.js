@@ -27,6 +27,42 @@ const PLAIN_ENTRIES = [
   ],
   [/ the role domain-admin\./, ' the role of domain administrator.'],
 ];
+// [pattern, replacement] for the warnings and traces of an account, in this order. The patterns
+// are whole phrases, because the texts also contain names that users have chosen.
+const PLAIN_REPORTS = [
+  [/ \(tidemark account review\)/, ' on the page “Security”'],
+  [/ \((tidemark [a-z ]+|limits\.[a-z-]+|sharing\.with|remove it from auth\.mechanisms)\)/, ''],
+  [/; see push\.resume-restored$/, ''],
+  [/(, which exceeds|; the command rate exceeded) limits\.\w+$/, ''],
+  [/\w+ clients were throttled on node \d+/, 'mail clients were slowed down'],
+  [/^Node \d+ is unreachable/, 'A server is unreachable'],
+  [/ got a new UIDVALIDITY at /, ' changed on the server at '],
+  [/ \(\\[\w \\]+\) is not subscribed/, ' is not subscribed'],
+  [/^A Sieve filter/, 'A filter'],
+  [/^A JMAP client/, 'Webmail or a mail client'],
+  [/ \((JMAP|SIEVE|MANAGESIEVE)\)(?=,| logged in|$)/, ''],
+  [/^tidemark console/, 'an administrator'],
+  [
+    /the client chose SCRAM, which cannot verify an (application|imported hash or an external) password/,
+    'the mail client must use the login method “Normal password”',
+  ],
+  [/the token is not valid$/, 'single sign-on failed'],
+  [/the client did not use TLS$/, 'the client did not use encryption'],
+  [/cannot open the console$/, 'cannot open this website'],
+  [/^The MTA retries deferred messages.*/, 'Delivery is retried automatically.'],
+  [/the MTA retries them/, 'delivery is retried automatically'],
+  [
+    /the account's partition is unavailable(, or the memory limit is reached)?|the server cannot run Sieve scripts|the account needs Sieve, but a node lacks sieve\.enabled|the MTA has not expanded an alias with outside targets/,
+    'a temporary problem on the server',
+  ],
+  [/the relay(?= refused| is unavailable| did not confirm|$)/, 'the outgoing mail server'],
+];
+
+const replaced = (text, table) =>
+  table.reduce((result, [pattern, plain]) => result.replace(pattern, plain), text);
+
+// Returns a sentence of `tidemark account show` or `tidemark trace`.
+export const reportText = text => (isCustomer() ? replaced(text, PLAIN_REPORTS) : text);
 
 export const serviceName = service =>
   SERVICES[service]?.[Number(isCustomer())] ?? service.toUpperCase();
@@ -53,8 +89,5 @@ function subjectOf({ by, role }) {
 export function entryText(entry) {
   if (!isCustomer()) return entry.text;
   const rest = entry.text.slice(entry.by?.length ?? 0);
-  return (
-    (entry.by ? subjectOf(entry) : '') +
-    PLAIN_ENTRIES.reduce((text, [pattern, plain]) => text.replace(pattern, plain), rest)
-  );
+  return (entry.by ? subjectOf(entry) : '') + replaced(rest, PLAIN_ENTRIES);
 }
