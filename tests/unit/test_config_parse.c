@@ -306,7 +306,7 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "t.yaml:1:1: a: unknown option; allowed: data, installation-record, hostname, "
 	       "loops, readers, partitions, encryption, search, log, memory, imap, imaps, "
 	       "pop3, pop3s, lmtp, mta, "
-	       "sending, sieve, managesieve, jmap, push, about, rspamd, sharing, history, "
+	       "sending, sieve, managesieve, jmap, push, about, brand, rspamd, sharing, history, "
 	       "accounts, quota, quota-warnings, retained-log, erasure, scrub, cold, "
 	       "admin, console, tls, auth, users, oauth, limits, proxy, ldap, cluster, standby\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
