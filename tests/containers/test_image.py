@@ -43,8 +43,9 @@ def test_the_defaults_are_those_of_node_init(tmp_path):
     generated.begin("/data")
     wanted = yaml.safe_load(generated.text())
     del wanted["data"], wanted["mta"], wanted["sending"]["relay"], wanted["limits"]["connections"]
-    for option in "check-from", "enforce-dmarc":
-        assert wanted["sending"].pop(option)
+    for path in "sending.check-from", "sending.enforce-dmarc", "auth.notify-owner":
+        section, option = path.split(".")
+        assert wanted[section].pop(option)
         assert option.upper().replace("-", "_") + "=true" in from_manual(">>.env")
     with open(ROOT + "/ops/containers/options.env") as f:  # A new image must not change these.
         variables = f.read().splitlines()
