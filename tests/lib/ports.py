@@ -8,7 +8,9 @@ import socket
 from tidemark.bench.servers import is_free
 
 BLOCK = 1000
-BLOCKS = range(3000, 32000, BLOCK)
+# Tests replace the default ports of Tidemark and postsrsd in configurations, one after another. A
+# port from their blocks could be replaced twice.
+BLOCKS = [first for first in range(3000, 32000, BLOCK) if first not in (7000, 10000)]
 
 
 class Block:
