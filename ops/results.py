@@ -3,7 +3,8 @@
 
 A `check` program is one test for ctest but says itself how many checks it ran; these are
 counted. Each failure is a line on stderr. A file that is missing or broken is one failure.
-The file NOTES gets a line "failed: NAME" or "skipped: WHY" for each such test.
+The file NOTES gets a line "skipped: WHY" for each skipped test, and the lines "failed: NAME" and
+"because: TEXT" for each failed one.
 """
 import os
 import re
@@ -11,6 +12,8 @@ import sys
 import xml.etree.ElementTree as tree
 
 CHECKS = re.compile(r"(\d+)%: Checks: (\d+), Failures: (\d+), Errors: (\d+)")
+COMPLAINT = re.compile(r".*(\.c:\d+:[FE]:|(ERROR|WARNING): \w+Sanitizer|runtime error: ).*")
+REASON_MAX_CHARACTERS = 400
 
 
 def count_case(case):
@@ -37,6 +40,15 @@ def why_skipped(case):
     return " ".join(why.split()) or case.get("name", "")
 
 
+def why_failed(case: tree.Element) -> str:
+    """pytest gives a message. For ctest, the output has a complaint, or else ends with one."""
+    message = " ".join(mark.get("message", "") for mark in case if mark.tag in ("failure", "error"))
+    output = case.findtext("system-out") or ""
+    found = COMPLAINT.search(output)
+    text = found[0] if found else message.strip() or output[-REASON_MAX_CHARACTERS:]
+    return " ".join(text.split())[:REASON_MAX_CHARACTERS] or "it printed nothing"
+
+
 def main(path, notes):
     passed = failed = skipped = 0
     try:
@@ -47,7 +59,7 @@ def main(path, notes):
                 print("skipped: " + why_skipped(case), file=notes)
             for c in complaints:
                 print("  failed: " + c, file=sys.stderr)
-                print("failed: " + c, file=notes)
+                print("failed: %s\nbecause: %s" % (c, why_failed(case)), file=notes)
     except (OSError, tree.ParseError) as e:
         print("  no results in %s: %s" % (path, e), file=sys.stderr)
         print("failed: no results in " + os.path.basename(path), file=notes)

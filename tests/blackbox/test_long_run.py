@@ -153,3 +153,17 @@ def test_the_parts_of_a_stage_hold_each_test_once(tmp_path):
     first, second = run("1/2"), run("2/2")
     assert first and second and len(first + second) == len(set(first + second)) == 40
     assert (tmp_path / "notes").read_text() == "skipped: why\n" * 40
+
+
+@pytest.mark.parametrize("result,reason", [
+    ('<failure message="assert 1 == 2"/>', "assert 1 == 2"),
+    ('<failure message=""/><system-out>a\nt.c:7:F:t:one:0: wrong\nb</system-out>',
+     "t.c:7:F:t:one:0: wrong"),
+    ('<failure message=""/><system-out>cannot\nstart</system-out>', "cannot start"),
+    ('<failure message=""/>', "it printed nothing")])
+def test_the_notes_say_why_a_test_failed(tmp_path, result, reason):
+    results, notes = tmp_path / "results.xml", tmp_path / "notes"
+    results.write_text('<all><testcase classname="a" name="b">%s</testcase></all>' % result)
+    counts = subprocess.check_output(
+        [sys.executable, os.path.join(ROOT, "ops/results.py"), results, notes], text=True)
+    assert (counts, notes.read_text()) == ("0 1 0\n", "failed: a::b\nbecause: %s\n" % reason)
