@@ -5,6 +5,7 @@
 #include "server/admin/peer_user.h"
 #include "server/admin/stored_token.h"
 #include "server/admin/token_check.h"
+#include "storage/base/byte_order_mark.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
@@ -51,12 +52,11 @@ static size_t read_token(const char *file, char *ret, size_t room)
 		return 0;
 	ssize_t got = read(fd, ret, room);
 	(void)close(fd);
-	if (got >= 3 && memcmp(ret, "\xef\xbb\xbf", 3) == 0) { /* a byte order mark */
-		got -= 3;
-		memmove(ret, ret + 3, (size_t)got);
-	}
+	struct span text = without_byte_order_mark(span_of(ret, got < 0 ? 0 : (size_t)got));
 	size_t n = 0;
-	while (got > 0 && n < (size_t)got && ret[n] > ' ' && ret[n] <= '~')
+
+	memmove(ret, text.at, text.bytes);
+	while (n < text.bytes && ret[n] > ' ' && ret[n] <= '~')
 		n++;
 	return n < ADMIN_TOKEN_MIN_BYTES ? 0 : n;
 }

@@ -2,6 +2,7 @@
 
 #include "server/autoconfig/xml_text.h"
 #include "server/config/client_settings.h"
+#include "storage/base/byte_order_mark.h"
 #include "storage/base/memory_budget.h"
 
 #include <assert.h>
@@ -41,11 +42,8 @@ static void on_discovery_text(GMarkupParseContext *context, const char *text, gs
 static bool parse_discovery(struct span xml, struct discovery *d)
 {
 	static const GMarkupParser parser = { .text = on_discovery_text };
-	static const char byte_order_mark[] = "\xef\xbb\xbf";
-	const size_t mark_bytes = strlen(byte_order_mark);
 
-	if (xml.bytes >= mark_bytes && memcmp(xml.at, byte_order_mark, mark_bytes) == 0)
-		xml = span_of(xml.at + mark_bytes, xml.bytes - mark_bytes);
+	xml = without_byte_order_mark(xml);
 	if (xml.bytes == 0 || !g_utf8_validate_len(xml.at, xml.bytes, NULL))
 		return false;
 	GMarkupParseContext *context =

@@ -1,5 +1,6 @@
 #include "server/config/cluster_key.h"
 
+#include "storage/base/byte_order_mark.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 
@@ -89,8 +90,7 @@ int cluster_key_parse(struct span text, const char *name, struct cluster_key *re
 	struct cluster_key key = { 0 };
 	struct span line;
 
-	if (text.bytes >= 3 && memcmp(text.at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
-		text = span_of(text.at + 3, text.bytes - 3);
+	text = without_byte_order_mark(text);
 	for (; next_line(&text, &line); p.line++) {
 		p.column = 1;
 		if (line.bytes > 0 && line.at[0] != '#' && take_line(line, &key, &p) < 0)

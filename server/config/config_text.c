@@ -1,5 +1,6 @@
 #include "server/config/config_text.h"
 
+#include "storage/base/byte_order_mark.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 
@@ -49,8 +50,7 @@ const char *text_strip(struct span *text)
 	if (begins_with(*text, "\xff\xfe", 2) || begins_with(*text, "\xfe\xff", 2) ||
 	    (text->bytes >= 2 && (text->at[0] == '\0') != (text->at[1] == '\0')))
 		return "the file is encoded in UTF-16; save it as UTF-8";
-	if (begins_with(*text, "\xef\xbb\xbf", 3))
-		*text = span_of(text->at + 3, text->bytes - 3);
+	*text = without_byte_order_mark(*text);
 	return NULL;
 }
 

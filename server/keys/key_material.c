@@ -3,6 +3,7 @@
 #include "server/directory/domain_find.h"
 #include "server/net/tls_bundle.h"
 #include "server/net/tls_doubts.h"
+#include "storage/base/byte_order_mark.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 
@@ -43,12 +44,6 @@ static bool is_supported_key(EVP_PKEY *key)
 		return false;
 	/* An RSA key has two numbers of its full length, and five of half of it. */
 	return i2d_PrivateKey(key, NULL) <= 5 * RSA_MAX_BITS / 8;
-}
-
-/* Windows editors begin a file with a byte order mark. */
-static struct span without_bom(const char *text)
-{
-	return span_str(g_str_has_prefix(text, "\xef\xbb\xbf") ? text + 3 : text);
 }
 
 /* ---- DKIM ---- */
@@ -125,7 +120,7 @@ const char *dkim_key_parse(const char *domain, const char *selector, const char 
 			   struct arena *a, Tm__DkimKey **ret)
 {
 	char passphrase[] = ""; /* Without one, OpenSSL would prompt on the terminal. */
-	struct span text = without_bom(pem);
+	struct span text = without_byte_order_mark(span_str(pem));
 	BIO *in = BIO_new_mem_buf(text.at, (int)text.bytes);
 	struct tls_bundle pair = { .key = PEM_read_bio_PrivateKey(in, NULL, NULL, passphrase) };
 	const char *mistake = NULL;
@@ -210,7 +205,8 @@ const char *certificate_row_parse(const char *certificates, const char *key, str
 				  Tm__CertificateRow *ret)
 {
 	struct tls_bundle b;
-	const char *mistake = tls_bundle_parse(without_bom(certificates), without_bom(key), &b);
+	const char *mistake = tls_bundle_parse(without_byte_order_mark(span_str(certificates)),
+					       without_byte_order_mark(span_str(key)), &b);
 
 	tm__certificate_row__init(ret);
 	if (mistake == NULL)

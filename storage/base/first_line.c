@@ -1,5 +1,6 @@
 #include "storage/base/first_line.h"
 
+#include "storage/base/byte_order_mark.h"
 #include "storage/base/err.h"
 
 #include <glib.h>
@@ -7,7 +8,6 @@
 
 int first_line_read(const char *file, char **ret, struct buf *why)
 {
-	static const char byte_order_mark[] = "\xef\xbb\xbf";
 	GError *error = NULL;
 	char *text = NULL;
 
@@ -16,8 +16,7 @@ int first_line_read(const char *file, char **ret, struct buf *why)
 		g_error_free(error);
 		return ERR_BAD_INPUT;
 	}
-	const char *line =
-		text + (g_str_has_prefix(text, byte_order_mark) ? strlen(byte_order_mark) : 0);
+	const char *line = without_byte_order_mark(span_str(text)).at;
 
 	*ret = g_strndup(line, strcspn(line, "\r\n"));
 	g_free(text);

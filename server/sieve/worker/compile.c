@@ -1,6 +1,7 @@
 #include "server/sieve/worker/compile.h"
 
 #include "server/sieve/worker/dovecot.h"
+#include "storage/base/byte_order_mark.h"
 
 #include <istream-crlf.h>
 #include <istream.h>
@@ -22,21 +23,16 @@ struct look {
 
 /* ---- the text ---- */
 
-/* Some editors begin a file with a byte order mark. */
-static size_t count_mark(const Tm__SieveScript *s)
-{
-	return s->text.len >= 3 && memcmp(s->text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-}
-
 /* Returns the text with LF in place of each bare CR. Pigeonhole ends a comment only at LF, so it
  * would take a script with CR line ends for one long comment. */
 static struct istream *open_text(const Tm__SieveScript *s)
 {
-	size_t mark = count_mark(s), bytes = s->text.len - mark;
+	struct span source = without_byte_order_mark(span_of(s->text.data, s->text.len));
+	size_t bytes = source.bytes;
 	char *copy = i_malloc(bytes + 1);
 
 	for (size_t i = 0; i < bytes; i++) {
-		const uint8_t *at = s->text.data + mark + i;
+		const char *at = source.at + i;
 		bool is_bare = at[0] == '\r' && (i + 1 == bytes || at[1] != '\n');
 
 		copy[i] = (char)(is_bare ? '\n' : at[0]);
