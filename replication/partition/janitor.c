@@ -31,6 +31,14 @@ struct purge {
 	uint32_t up_to; /* as in MailboxPurged */
 };
 
+/* One walk through all unreferenced bodies. It may take many rounds, each of which continues where
+ * the last one stopped, instead of stepping over all that was deleted. An erasure has its own. */
+struct body_walk {
+	bool has_cursor; /* it has stopped after the body `cursor` */
+	guid cursor;
+	int64_t oldest; /* its start, or the time of the oldest body that it has seen */
+};
+
 /* One look at state/, on a loader. Own memory, because it outlives no loop but may outlive a round
  * that nobody wants any more. */
 struct search {
@@ -45,12 +53,14 @@ struct search {
 	int64_t uploads_before; /* JMAP uploads have a quota, and need not be deleted early */
 	int64_t history_before;
 	int64_t departures_before, receipts_before;
-	bool look_at_results;            /* and at histories */
+	bool look_at_results; /* and at histories */
+	bool look_at_bodies;
 	bool is_early;                   /* since much waits */
 	struct janitor_erasure *erasure; /* NULL: the round is not part of one */
 
 	/* The loader's, then the loop's. */
 	int result;
+	struct body_walk walk;
 	bool more, more_bodies, more_results; /* there is more than fits one round */
 	uint64_t chunks;
 	size_t body_count, result_count, purge_count;
@@ -74,6 +84,7 @@ struct janitor {
 	log_seq last;             /* of our newest record */
 	uint64_t next_ms;         /* 0: not set yet */
 	uint64_t next_results_ms;
+	struct body_walk walk;
 	struct janitor_erasure erasure;
 };
 
@@ -120,8 +131,10 @@ static int found_body(void *data, guid g, const struct candidate_row *row)
 	int64_t before = row->uploader != 0 ? s->uploads_before : s->bodies_before;
 	enum body_kind kind = row->when < before ? BODY_EXPIRED : BODY_IGNORED;
 
+	if (row->when < s->walk.oldest)
+		s->walk.oldest = row->when;
 	if (s->erasure != NULL)
-		kind = janitor_erasure_classify(s->erasure, g, row, kind);
+		kind = janitor_erasure_classify(s->erasure, row, kind);
 	if (kind == BODY_IGNORED)
 		return OK;
 	if (s->body_count == JANITOR_BODIES_MAX || s->chunks >= JANITOR_CHUNKS_MAX) {
@@ -226,6 +239,20 @@ static int cut_slices(struct search *s, struct store_snapshot *snapshot)
 	return OK;
 }
 
+static int walk_bodies(struct search *s, struct store_snapshot *snapshot)
+{
+	const guid *after = s->walk.has_cursor ? &s->walk.cursor : NULL;
+
+	if (s->erasure != NULL)
+		after = janitor_erasure_cursor(s->erasure);
+	int rc = store_candidates(snapshot, s->partition, after, found_body, s);
+
+	s->walk.has_cursor = s->more_bodies;
+	if (s->more_bodies)
+		s->walk.cursor = s->bodies[s->body_count - 1];
+	return rc;
+}
+
 static int look(struct search *s)
 {
 	struct store_snapshot *snapshot = NULL;
@@ -235,10 +262,8 @@ static int look(struct search *s)
 	arena_init(&a);
 	if (rc == OK && s->erasure != NULL)
 		rc = janitor_erasure_begin_scan(s->erasure, snapshot);
-	if (rc == OK)
-		rc = store_candidates(snapshot, s->partition,
-				      s->erasure != NULL ? INT64_MAX : s->bodies_before, SIZE_MAX,
-				      found_body, s);
+	if (rc == OK && s->look_at_bodies)
+		rc = walk_bodies(s, snapshot);
 	if (rc == OK)
 		rc = store_purges(snapshot, s->partition, found_purge, s);
 	if (rc == OK)
@@ -314,6 +339,8 @@ static void deliver(struct message *m, void *receiver)
 	else if (s->result != OK)
 		log_warn("garbage collection scan failed; will retry", LOG_PARTITION(p->id),
 			 LOG_ERR(s->result));
+	if (s->result == OK && s->look_at_bodies && s->erasure == NULL)
+		j->walk = s->walk;
 	if (s->result == OK && found_nothing(s))
 		end_erasure_scan(s);
 	if (s->result != OK || found_nothing(s)) {
@@ -519,6 +546,13 @@ static int64_t history_before(const struct node *n, int64_t now)
 	return days == 0 ? INT64_MAX : now - (most > 0 && most < seconds ? most : seconds);
 }
 
+/* Bodies that have lost their last reference since the last walk are younger than its `oldest`,
+ * unless the clock was set back. */
+static bool may_have_expired(const struct body_walk *last, int64_t before, int64_t now)
+{
+	return last->has_cursor || last->oldest < before || now < last->oldest;
+}
+
 static void begin(struct janitor *j, uint64_t now_ms)
 {
 	struct partition *p = j->partition;
@@ -543,6 +577,8 @@ static void begin(struct janitor *j, uint64_t now_ms)
 	s->departures_before = now - (DEPARTURES_DAYS + 1) * DAY_SECONDS;
 	s->receipts_before = now - (int64_t)(RECEIPT_DAYS + 1) * DAY_SECONDS;
 	s->erasure = janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
+	s->look_at_bodies = may_have_expired(&j->walk, s->bodies_before, now) || s->erasure != NULL;
+	s->walk = j->walk.has_cursor ? j->walk : (struct body_walk){ .oldest = now };
 	s->look_at_results = now_ms >= j->next_results_ms || s->erasure != NULL;
 	if (workpool_offer(p->owner->node->loaders, &s->job) != OK) {
 		free(s); /* a full pool: with the next tick */

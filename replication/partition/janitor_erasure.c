@@ -83,16 +83,19 @@ int janitor_erasure_begin_scan(struct janitor_erasure *e, struct store_snapshot 
 	return store_count_accounts(s, e->partition->id, &e->accounts);
 }
 
+const guid *janitor_erasure_cursor(const struct janitor_erasure *e)
+{
+	return e->has_cursor ? &e->cursor : NULL;
+}
+
 static bool has_deletions(const struct janitor_erasure *e)
 {
 	return e->includes_messages || e->accounts.deleted > 0;
 }
 
-enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
+enum body_kind janitor_erasure_classify(const struct janitor_erasure *e,
 					const struct candidate_row *row, enum body_kind usual)
 {
-	if (e->has_cursor && memcmp(g.b, e->cursor.b, sizeof(g.b)) <= 0)
-		return BODY_IGNORED;
 	if (usual == BODY_EXPIRED || !has_deletions(e) || row->when >= e->before)
 		return usual;
 	if (row->uploader == 0)

@@ -76,8 +76,10 @@ enum body_kind {
 	BODY_ABANDONED, /* a JMAP upload of a deleted account */
 	BODY_UNDECIDED, /* a JMAP upload whose account could not be read */
 };
+/* Returns the body after which the scan continues, or NULL if it starts with the first. */
+const guid *janitor_erasure_cursor(const struct janitor_erasure *e);
 /* `usual` is BODY_EXPIRED or BODY_IGNORED, as the janitor would decide by itself. */
-enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
+enum body_kind janitor_erasure_classify(const struct janitor_erasure *e,
 					const struct candidate_row *row, enum body_kind usual);
 /* `is_last` means that the scan does not see the following deleted mailboxes. */
 void janitor_erasure_note_purge(struct janitor_erasure *e, mailbox_id m, bool is_last);

@@ -20,8 +20,7 @@ int partition_read_uploads(struct partition *p)
 	upload_quota_free(&p->accounts.upload_quota);
 	p->accounts.upload_quota = upload_quota_new();
 	if (rc == OK)
-		rc = store_candidates(s, p->id, INT64_MAX, SIZE_MAX, add_upload,
-				      p->accounts.upload_quota);
+		rc = store_candidates(s, p->id, NULL, add_upload, p->accounts.upload_quota);
 	upload_quota_sort(p->accounts.upload_quota);
 	store_snapshot_close(&s);
 	return rc;

@@ -250,8 +250,6 @@ int store_vanished(struct store_snapshot *s, partition_id p, mailbox_id m, modse
 /* ---- what goes in the background ---- */
 
 struct candidates_walk {
-	int64_t before;
-	size_t left;
 	int (*fn)(void *data, guid g, const struct candidate_row *row);
 	void *data;
 };
@@ -264,19 +262,20 @@ static int candidate_row(void *data, struct span key, struct span value)
 
 	if (!key_get(key, &parts) || candidate_row_get(value, &row) < 0)
 		return ERR_CORRUPT;
-	if (row.when >= w->before)
-		return OK;
-	int rc = w->fn(w->data, parts.guid, &row);
-	return rc == OK && --w->left == 0 ? 1 : rc;
+	return w->fn(w->data, parts.guid, &row);
 }
 
-int store_candidates(struct store_snapshot *s, partition_id p, int64_t before, size_t max,
+int store_candidates(struct store_snapshot *s, partition_id p, const guid *after,
 		     int (*fn)(void *data, guid g, const struct candidate_row *row), void *data)
 {
-	struct candidates_walk w = { before, max, fn, data };
+	struct candidates_walk w = { fn, data };
 	struct key_parts parts = { .p = store_pgen(s->store, p), .table = TABLE_CANDIDATE };
+	struct store_range r;
 
-	return max == 0 ? OK : store_walk(s, &parts, 0, candidate_row, &w);
+	store_walk_init(&r, s, &parts, 0);
+	if (after != NULL)
+		r.range.lo = key_after(&r.lo, key_candidate(&r.lo, parts.p, *after));
+	return store_walk_run(&r, TABLE_CANDIDATE, candidate_row, &w);
 }
 
 struct purges_walk {

@@ -168,9 +168,8 @@ static inline size_t candidates(struct node *n)
 	struct store_snapshot *s = snapshot(n);
 	size_t count = 0;
 
-	ck_assert_int_eq(
-		store_candidates(s, (partition_id){ 0 }, INT64_MAX, 100, count_candidate, &count),
-		OK);
+	ck_assert_int_eq(store_candidates(s, (partition_id){ 0 }, NULL, count_candidate, &count),
+			 OK);
 	store_snapshot_close(&s);
 	return count;
 }

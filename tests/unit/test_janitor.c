@@ -62,8 +62,7 @@ static struct left look(void)
 
 	arena_init(&a);
 	ck_assert_int_eq(store_snapshot_open(f.node->db->store, &s), OK);
-	ck_assert_int_eq(
-		store_candidates(s, p, INT64_MAX, SIZE_MAX, count_candidate, &l.candidates), OK);
+	ck_assert_int_eq(store_candidates(s, p, NULL, count_candidate, &l.candidates), OK);
 	ck_assert_int_eq(store_dedups(s, p, &a, count_dedup, &l.results), OK);
 	ck_assert_int_eq(store_purges(s, p, count_purge, &l.purges), OK);
 	store_snapshot_close(&s);

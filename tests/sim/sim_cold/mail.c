@@ -145,7 +145,7 @@ void mail_collect(struct site *s)
 {
 	struct store_snapshot *snapshot = flushed_snapshot(s);
 
-	if (store_candidates(snapshot, PARTITION, INT64_MAX, SIZE_MAX, collect_body, s) < 0)
+	if (store_candidates(snapshot, PARTITION, NULL, collect_body, s) < 0)
 		found("the candidates cannot be read");
 	store_snapshot_close(&snapshot);
 }
