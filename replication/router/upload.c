@@ -3,6 +3,7 @@
 #include "replication/router/chunk_line.h"
 #include "replication/router/label.h"
 #include "replication/router/router_loop.h"
+#include "storage/base/guid.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/mail/mime_scan.h"
@@ -12,7 +13,6 @@
 #include <glib.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 struct upload {
 	struct router *router;
@@ -179,14 +179,6 @@ static void send_body(struct upload *u)
 
 /* ---- bytes ---- */
 
-static void draw_guid(guid *g)
-{
-	ssize_t n = getrandom(g->b, sizeof(g->b), 0);
-
-	if (n != (ssize_t)sizeof(g->b))
-		abort();
-}
-
 struct upload *upload_begin(struct router *r, const char *account, uint64_t bytes, bool in_chunks,
 			    const struct upload_owner *owner)
 {
@@ -201,7 +193,7 @@ struct upload *upload_begin(struct router *r, const char *account, uint64_t byte
 	u->outcome = TM__OUTCOME__DONE;
 	u->all_in_chunks = in_chunks;
 	u->chunked = in_chunks || bytes > MESSAGE_INLINE_MAX_BYTES;
-	draw_guid(&u->guid);
+	u->guid = router_knows(r, FEATURE_ORDERED_IDS) ? guid_draw_ordered() : guid_draw_random();
 	arena_init(&u->arena);
 	arena_init(&u->binary_arena);
 	u->scan = mime_scan_new(&u->arena);

@@ -96,6 +96,7 @@ enum feature {
 	FEATURE_PAUSES = 11,           /* securing pauses what an intruder may have left */
 	FEATURE_COMPRESSED_BODIES = 11,  /* bulk/ has compressed files */
 	FEATURE_PARTITIONED_TABLES = 11, /* the tables of state/ have partitioned indexes */
+	FEATURE_ORDERED_IDS = 11,        /* leaders do not take the start of a guid for random */
 	PROTOCOL_NEWEST = 11,            /* the highest version above */
 };
 

@@ -1,17 +1,14 @@
 #include "storage/base/hash_key.h"
 
-/* Of an id whose bits are random. */
-static guint first_bits(gconstpointer id)
+#include "storage/base/guid.h"
+
+/* All of its bits are random. */
+guint client_id_hash(gconstpointer client)
 {
 	guint h;
 
-	memcpy(&h, id, sizeof(h));
+	memcpy(&h, client, sizeof(h));
 	return h;
-}
-
-guint client_id_hash(gconstpointer client)
-{
-	return first_bits(client);
 }
 
 gboolean client_id_equal(gconstpointer a, gconstpointer b)
@@ -21,7 +18,9 @@ gboolean client_id_equal(gconstpointer a, gconstpointer b)
 
 guint guid_hash(gconstpointer g)
 {
-	return first_bits(g);
+	const uint64_t bits = guid_fold(g);
+
+	return (guint)(bits ^ bits >> 32);
 }
 
 gboolean guid_equal(gconstpointer a, gconstpointer b)

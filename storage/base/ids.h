@@ -22,7 +22,7 @@ ID_TYPE(op_number, uint64_t);    /* per client id, rising, from 1 */
 ID_TYPE(node_id, uint32_t);      /* within one cluster, from 1, never used again */
 ID_TYPE(session_id, uint64_t);   /* within one process; names a session across threads */
 
-/* 128 random bits: a message body's name; drawn by the front end. */
+/* A message body's name, which the front end draws (guid.h). */
 typedef struct guid {
 	uint8_t b[16];
 } guid;

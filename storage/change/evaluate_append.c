@@ -1,4 +1,5 @@
 /* evaluate_append.c: Append and PutChunk: mail comes in, and may replace another. */
+#include "storage/base/guid.h"
 #include "storage/base/no_id.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/arrival.h"
@@ -186,7 +187,7 @@ static bool threads_are_there(struct append *a)
  * belongs to a thread already stays there. */
 static void join_thread(struct append *a, const Tm__AppendMessage *m, Tm__AddedMessage *out)
 {
-	uint64_t thread = be64_get(m->guid.data);
+	uint64_t thread = guid_fold(m->guid.data);
 	uint64_t other;
 
 	for (size_t h = 0; h < m->n_thread_hashes; h++)

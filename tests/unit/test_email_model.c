@@ -3,6 +3,7 @@
  * flagged, hidden and expunged. */
 #include "tests/unit/email_fixture.h"
 
+#include "storage/base/guid.h"
 #include "storage/query/search_program.h"
 
 enum { BOXES = 5, TRASH = 4, EMAILS = 400, MESSAGES = 2000, THREADS = 40, WORDS = 3, NAMES = 2 };
@@ -135,7 +136,7 @@ static void put_mail(unsigned box)
 	shape_encode(mime_scan_whole(&arena, buf_span(&text)), &shape);
 	e->size = text.bytes;
 	if (threads[thread] == 0)
-		threads[thread] = be64_get(e->guid);
+		threads[thread] = guid_fold(e->guid);
 	a.mailbox = boxes[box];
 	a.n_messages = 1;
 	a.messages = list;

@@ -12,6 +12,7 @@
 #include "server/jmap/mail/email_facts.h"
 #include "server/jmap/mail/mail_methods.h"
 #include "server/jmap/mail/mailboxes.h"
+#include "storage/base/guid.h"
 #include "storage/base/right_bits.h"
 #include "storage/mail/date.h"
 #include "storage/mail/mail_build.h"
@@ -434,7 +435,7 @@ static void tell_unseen(struct new_mail *m)
 	Tm__Email e = TM__EMAIL__INIT;
 
 	e.guid = (ProtobufCBinaryData){ sizeof(m->guid.b), m->guid.b };
-	e.thread = be64_get(m->guid.b);
+	e.thread = guid_fold(m->guid.b);
 	e.size = m->size;
 	tell_created(m, &e);
 }

@@ -1,0 +1,19 @@
+/* guid.h: draws the ids of message bodies.
+ *
+ * The rows of bodies and of their references are sorted by these ids. An id that begins with the
+ * time puts new rows next to each other, so that compactions leave older rows alone, and messages
+ * that arrived together share blocks in the cache. Nothing relies on that order: older releases and
+ * JMAP uploads have wholly random ids, and clocks may jump. Thread: any. */
+#ifndef STORAGE_BASE_GUID_H
+#define STORAGE_BASE_GUID_H
+
+#include "storage/base/ids.h"
+
+guid guid_draw_random(void);
+/* Returns 48 bits of milliseconds, followed by 80 random bits. */
+guid guid_draw_ordered(void);
+
+/* Returns 64 bits that are random for both kinds of id. */
+uint64_t guid_fold(const uint8_t id[static sizeof(guid)]);
+
+#endif
