@@ -4,6 +4,8 @@ import json
 import os
 import re
 import runpy
+import subprocess
+import sys
 import threading
 from types import SimpleNamespace
 
@@ -34,9 +36,9 @@ def filled(template: str, **values: object) -> str:
 def new_worker(server, account):
     made = []
 
-    def make(scheme="imap", **options):
+    def make(scheme="imap", user=account, **options):
         url = "%s://localhost:%d" % (scheme, server.ports[scheme])
-        made.append(EXAMPLE["Worker"]([url], account.name, account.password, **options))
+        made.append(EXAMPLE["Worker"]([url], user.name, user.password, **options))
         return made[-1]
     yield make
     for worker in made:
@@ -146,6 +148,71 @@ def test_a_job_that_was_completed_is_only_removed(new_worker, c, fill) -> None:
     fill(c, flags="\\Deleted job-done worker-0")
     new_worker(lease=0).step(never)
     assert c.select().one("EXISTS").number == 0
+
+
+def test_the_worker_respects_a_claim_under_any_name(new_worker, c, fill) -> None:
+    fill(c, flags="try-1 host7")
+    worker = new_worker()
+    worker.command(LIST.encode())
+    assert list(worker.jobs) == [1] and worker.free_jobs() == []
+
+
+def test_a_job_that_cannot_be_moved_does_not_stop_the_others(new_worker, c, fill, caplog) -> None:
+    fill(c, flags="job-failed")
+    worker, processed = new_worker(failed="no//name"), []
+    worker.step(never)
+    assert "[CANNOT]" in caplog.text
+    jobs = fill(c)
+    while not processed:
+        worker.step(processed.append)
+    assert processed == jobs and c.select().one("EXISTS").number == 1
+
+
+@pytest.mark.parametrize("rights", ["rte", "rwe", "rwte"])
+def test_a_guest_works_only_with_the_rights_for_its_flags(new_worker, people, rights) -> None:
+    people.give(rights)
+    worker = new_worker(user=people.guest_account, mailbox=people.box.strip('"'))
+    if rights == "rwte":
+        worker.step(len)
+        assert people.owner.select("Box").one("EXISTS").number == 2
+    else:
+        with pytest.raises(RuntimeError, match="rwte"):
+            worker.step(never)
+
+
+@pytest.mark.parametrize("password, arguments, complaint", [
+    ("", "true", "set IMAP_PASSWORD"),
+    ("pw", "no-such-command", "COMMAND must"),
+    ("pw", "--server=imapz://127.0.0.1:{port} true", "--server must"),
+    ("pw", "--lease=0 true", "--lease must"),
+    ("pw", "--failed=inbox true", "--failed must")])
+def test_wrong_arguments_end_the_worker_before_it_claims(server, monkeypatch, capsys, password,
+                                                         arguments, complaint) -> None:
+    monkeypatch.setenv("IMAP_PASSWORD", password)
+    line = "worker --user=nobody --server=imap://127.0.0.1:{port} " + arguments
+    monkeypatch.setattr(sys, "argv", line.format(port=server.ports["imap"]).split())
+    with pytest.raises(SystemExit):
+        EXAMPLE["main"]()
+    assert complaint in capsys.readouterr().err
+
+
+def test_the_program_hides_the_password_and_ends_with_one_line(server, account, c, fill) -> None:
+    c.okay("CREATE Jobs")
+    fill(c, "Jobs")
+    with subprocess.Popen(
+            [sys.executable, WORKER, "--server=imap://localhost:%d" % server.ports["imap"],
+             "--user", account.name, "--mailbox=Jobs", "--", "sh", "-c", 'echo "<$IMAP_PASSWORD>"'],
+            env=dict(os.environ, IMAP_PASSWORD=account.password), text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as worker:
+        try:
+            assert worker.stdout
+            assert [worker.stdout.readline() for _ in range(2)] == ["<>\n", "job 1 completed\n"]
+            c.okay("DELETE Jobs")
+            assert worker.wait(EXAMPLE["TIMEOUT"]) == 1
+            rest = worker.stdout.read()
+        finally:
+            worker.kill()
+    assert "Traceback" not in rest and "mailbox" in rest.splitlines()[-1]
 
 
 def test_the_worker_looks_beyond_claimed_jobs_and_then_waits(new_worker, c, fill) -> None:
