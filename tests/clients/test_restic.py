@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -258,3 +259,19 @@ def test_a_doubtful_backup_is_copied_but_prunes_nothing(machine):
     m.install()
     (m.folder / "aside").rename(m.backups)
     assert "no backup of this server" in refusal() and m.server.admin.metrics()[METRIC] == 0
+
+
+@pytest.mark.parametrize("value, password", [("secret # ours", "secret # ours"),
+                                             ('"secret" # ours', "secret#ours")])
+def test_a_comment_does_not_become_a_new_password(tmp_path: Path, value: str, password: str,
+                                                  capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "offsite.env"
+    file.write_text("\ufeffRESTIC_REPOSITORY='%s/r #1'\r\nRESTIC_PASSWORD=%s\r\n"
+                    % (tmp_path, value))
+    refused = subprocess.run([ROOT + "/ops/offsite", "init", "--env", file], capture_output=True,
+                             text=True)
+    assert refused.returncode == 1 and "the comment after RESTIC_PASSWORD" in refused.stderr
+    assert list(tmp_path.iterdir()) == [file]
+    # An existing repository keeps its password.
+    assert Restic(str(file)).env["RESTIC_PASSWORD"] == password
+    assert capsys.readouterr().err.count("is part of its value") == 1

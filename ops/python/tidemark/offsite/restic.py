@@ -23,6 +23,7 @@ from datetime import datetime
 from typing import IO
 
 from tidemark.messages import Trouble, say
+from tidemark.text_files import read_text
 
 ENV_FILE = "/etc/tidemark/offsite.env"
 TAG = "tidemark-offsite"
@@ -31,6 +32,7 @@ EXIT_UNREADABLE_FILES = 3  # `restic backup` has made a snapshot without them
 LOCKED = "repository is already locked"
 LOCK_WAIT_SECONDS = 40 * 60  # restic considers another machine's lock stale after 30 minutes
 LOCK_PAUSE_MAX_SECONDS = 60
+QUOTED = re.compile(r"""^\s*("(\\.|[^"\\])*"|'[^']*')""")
 
 
 @dataclass
@@ -49,12 +51,17 @@ class Snapshot:
         return TAG not in self.tags
 
 
-def read_variables(path: str) -> dict[str, str]:
-    """Reads NAME=VALUE lines, with the quoting of systemd's EnvironmentFile."""
+def read_variables(path: str, is_new: bool) -> dict[str, str]:
+    """Reads NAME=VALUE lines, with the quoting of systemd's EnvironmentFile. A comment after a
+    value is part of it, and an existing repository may have such a password."""
     variables = {}
-    with open(path, encoding="utf-8", errors="surrogateescape") as f:
-        text = f.read().replace("\\\n", "")
+    text = (read_text(path, "surrogateescape") + "\n").replace("\\\n", "")
     for name, value in re.findall(r"^[ \t]*(?:export +)?(\w+)[ \t]*=(.*)", text, re.M):
+        if re.search(r"\s#", QUOTED.sub("", value)):
+            flaw = "%s: the comment after %s is part of its value" % (path, name)
+            if is_new:
+                raise Trouble(flaw + "; put it on its own line, or quote the whole value")
+            say("warning: " + flaw)
         value = value.strip()
         if value.startswith('"'):
             value = re.sub(r"\\(.)", lambda m: m[1] if m[1] in "$`" else m[0], value)
@@ -79,16 +86,17 @@ def take_text(file: IO[str]) -> str:
 
 
 class Restic:
-    """Unless it `is_locking`, it reads without locks, and so needs no right to write."""
+    """Unless it `is_locking`, it reads without locks, and so needs no right to write.
+    `is_new` means that the repository is about to be created."""
 
-    def __init__(self, env_file: str, is_locking: bool = False) -> None:
+    def __init__(self, env_file: str, is_locking: bool = False, is_new: bool = False) -> None:
         if shutil.which("restic") is None:
             raise Trouble("restic is missing; install the package restic")
         self.env = dict(os.environ)
         self.lock_options = [] if is_locking else ["--no-lock"]
         self.waited = 0.0  # seconds, for locks
         if env_file or not names_repository(self.env):
-            self.env.update(read_variables(env_file or ENV_FILE))
+            self.env.update(read_variables(env_file or ENV_FILE, is_new))
         if not names_repository(self.env):
             raise Trouble("%s does not set RESTIC_REPOSITORY" % (env_file or ENV_FILE))
 

@@ -107,7 +107,7 @@ def forget(restic: Restic, newest: str, is_forced: bool) -> int:
 
 
 def run_init(given: Given) -> int:
-    Restic(given.env).run("init")
+    Restic(given.env, is_new=True).run("init")
     print_result({"done": "created"}, "Created the repository.")
     return 0
 
