@@ -22,16 +22,17 @@ pytestmark = pytest.mark.tidemark_only
 OPS = Path(ROOT, "ops")
 
 
-def run_below(root, script, *arguments, programs_by_name=(), **variables):
+def run_below(root, script, *arguments, programs_by_name=(), check=True, **variables):
     """Runs a script with its absolute paths below `root`, and with shell code as programs."""
-    text = re.sub(r"""(?<=[ "])/(?=etc/|run/|data/|members)""", "%s/" % root, script.read_text())
+    text = re.sub(r"""(?<=[ "=<-])/(?=etc/|run/|data/|members|var/(backups|spool))""",
+                  "%s/" % root, script.read_text())
     (root / "bin").mkdir(exist_ok=True)
     for name, code in dict(programs_by_name).items():
         (root / "bin" / name).write_text("#!/bin/bash\n" + code)
         (root / "bin" / name).chmod(0o755)
     env = {"PATH": "%s/bin:/usr/bin:/bin" % root, "DPKG_ROOT": str(root), **variables}
     return subprocess.run(["bash", "-c", text, script.name, *arguments], env=env, cwd=root,
-                          check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+                          check=check, stdout=subprocess.PIPE, text=True, timeout=60).stdout
 
 
 def test_the_package_advises_a_witness_to_restart(tmp_path):
@@ -100,6 +101,55 @@ def test_an_empty_etcd_container_waits_for_members_that_have_data(tmp_path, join
                         programs_by_name={"etcd": 'echo "$@"', "sleep": ": >awake",
                                           "etcdctl": '[ "$1" = endpoint ] || [ -e awake ]'})
     assert "--initial-cluster-state " + state in command
+
+
+def scheduled_commands(root: Path, tidemark: str, sleep: str, **variables: str) -> list[str]:
+    """Runs make-backups until `sleep` creates the file `over`. Returns its commands and pauses."""
+    run_below(root, OPS / "containers/image/make-backups", **variables, programs_by_name={
+        "curl": "", "tidemark": 'echo "$@" >>log; ' + tidemark,
+        "sleep": "echo $((($1 + 59) / 60)) minutes >>log; %s; [ ! -e over ] || kill $PPID" % sleep},
+        check=False)
+    return (root / "log").read_text().splitlines()
+
+
+@pytest.mark.parametrize("keep, minutes, commands", [
+    ("14", "30", ["backup --keep 14", "30 minutes"]),
+    ("forever", "1h", ["backup", "60 minutes"]),
+    ("never", "60", ["backup --keep never", "backup", "60 minutes"])])
+def test_mistyped_variables_do_not_end_the_backups(tmp_path: Path, keep: str, minutes: str,
+                                                   commands: list[str]) -> None:
+    assert scheduled_commands(tmp_path, '[ "$3" != never ] || exit 2', ": >over",
+                              BACKUP_KEEP=keep, BACKUP_MINUTES=minutes) == commands
+
+
+def test_backups_continue_while_an_off_site_copy_hangs(tmp_path: Path) -> None:
+    (tmp_path / "etc/tidemark").mkdir(parents=True)
+    (tmp_path / "etc/tidemark/offsite.env").touch()
+    commands = scheduled_commands(
+        tmp_path, '[ "$1" = backup ] || exec tail -s 0.05 --pid $PPID -f /dev/null >/dev/null',
+        "until grep -q copy log; do /bin/sleep 0.1; done; [ $(grep -c backup log) -lt 3 ] || >over",
+        BACKUP_MINUTES="60")
+    assert (commands.count("backup"), commands.count("offsite copy")) == (3, 1)
+
+
+@pytest.mark.parametrize("remedy", ["restore", "forget", "cluster"])
+def test_a_new_container_with_backups_does_not_start_empty(tmp_path: Path, remedy: str) -> None:
+    for folder in ("etc/tidemark/secrets", "etc/tidemark/tls", "var/spool/postfix/tidemark", "mail",
+                   "var/backups/tidemark/node1-e4dea871"):
+        (tmp_path / folder).mkdir(parents=True)
+
+    def starts(*arguments: str, **variables: str) -> bool:
+        return "started" in run_below(
+            tmp_path, OPS / "containers/image/start-node", *arguments, check=False, **variables,
+            TIDEMARKD_DATA="mail", TIDEMARKD_MTA_KEYS="keys", TIDEMARKD_HOSTNAME="mail.example",
+            programs_by_name={"tidemarkd": "echo started", "openssl": "", "hostname": "",
+                              "sync": ""})
+    assert not starts() and not starts()
+    if remedy == "restore":
+        (tmp_path / "mail/node").touch()
+    elif remedy == "forget":
+        assert starts("--forget-installation")
+    assert starts(TIDEMARKD_CLUSTER_INITIAL_PEERS="mail-0" if remedy == "cluster" else "")
 
 
 @pytest.mark.parametrize("file", ["chart/templates/services.yaml", "chart/templates/policies.yaml",
