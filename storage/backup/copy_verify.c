@@ -345,7 +345,7 @@ int copy_verify(const struct copy_verification *v, json_t **ret_missing)
 		.v = v,
 		.bulk_files = g_hash_table_new(NULL, NULL),
 		/* A guid is 16 random bytes, as is a client's id. */
-		.suspects = g_hash_table_new_full(client_id_hash, client_id_equal, g_free, NULL),
+		.suspects = g_hash_table_new_full(guid_hash, guid_equal, g_free, NULL),
 		.lost = g_hash_table_new_full(guid_hash, guid_equal, g_free, NULL),
 	};
 	int rc = verify_state_files(&s);

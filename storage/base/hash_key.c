@@ -2,13 +2,13 @@
 
 #include "storage/base/guid.h"
 
-/* All of its bits are random. */
+#include <assert.h>
+
+/* Both kinds of id share one hash, because the compiler cannot tell which one a table holds. */
 guint client_id_hash(gconstpointer client)
 {
-	guint h;
-
-	memcpy(&h, client, sizeof(h));
-	return h;
+	static_assert(sizeof(client_id) == sizeof(guid), "the hash reads the whole id");
+	return guid_hash(client);
 }
 
 gboolean client_id_equal(gconstpointer a, gconstpointer b)

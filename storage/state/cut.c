@@ -267,7 +267,7 @@ struct cut *cut_new(struct kv *state)
 	arena_init_large(&c->arena);
 	arena_init_large(&c->kept);
 	/* A guid is 16 random bytes, as is a client's id. */
-	c->touched = g_hash_table_new(client_id_hash, client_id_equal);
+	c->touched = g_hash_table_new(guid_hash, guid_equal);
 	c->news = g_array_new(FALSE, FALSE, sizeof(struct cut_news));
 	cut_history_init(&c->history);
 	cut_flagging_init(&c->flagging);
