@@ -1,6 +1,7 @@
 """Power cuts: each node has its own ext4 image, which loses everything that was not synced."""
 import os
 import random
+import subprocess
 
 import pytest
 
@@ -65,8 +66,12 @@ def test_a_cut_loses_what_was_not_synced(disk):
             f.write(b"text")
             if path == paths[0]:
                 os.fsync(f.fileno())
-    disk.cut()
-    assert disk.power_on()
+    # As a concurrent test may, this process keeps a copy of the mount until its stdin is closed.
+    with subprocess.Popen(["unshare", "--mount", "sh", "-c", "echo; cat"], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as holder:
+        holder.stdout.readline()
+        disk.cut()
+        assert disk.power_on()
     assert os.listdir(disk.where) == ["synced"] and os.path.getsize(paths[0]) == 4
 
 

@@ -102,7 +102,13 @@ class PowerDisk(ImageDisk):
         """Returns False if a process still uses the disk."""
         if subprocess.run(["umount", self.where], stderr=subprocess.DEVNULL).returncode != 0:
             return False
-        self.mount()
+        # Another test's mount namespace may still hold the old loop device, and with it the stopped
+        # file system. `mount -o loop` would reuse both.
+        device = subprocess.check_output(["losetup", "--find", "--show", self.file], text=True)
+        try:
+            run("mount", "-o", self.OPTIONS.removeprefix("loop,"), device.strip(), self.where)
+        finally:
+            run("losetup", "--detach", device.strip())  # takes effect when it is unmounted
         return True
 
 
