@@ -84,6 +84,8 @@ def test_an_intruders_settings_do_not_return(site: Place, command: str,
                     '{0}jmap/away "0 0")'.format(ours)):
         c.okay(request)
     append(c, ["one"], "Work")
+    if command == "undelete":  # Otherwise it replays the changes, and with them the securing.
+        next_second()
     if not is_backup_later:
         site.ops("backup")
     admin.checked("POST", "/accounts/joe/secure", {"password": "secret"})
