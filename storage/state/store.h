@@ -226,7 +226,7 @@ int store_owners(struct store_snapshot *s, partition_id p,
 int store_vanished(struct store_snapshot *s, partition_id p, mailbox_id m, modseq since,
 		   int (*fn)(void *data, modseq q, struct span uids), void *data);
 
-/* Bodies without a message, in the order of their ids: those above `after`, or all if it is NULL. */
+/* Bodies without a message, ordered by id: those above `after`, or all if it is NULL. */
 int store_candidates(struct store_snapshot *s, partition_id p, const guid *after,
 		     int (*fn)(void *data, guid g, const struct candidate_row *row), void *data);
 /* 1: a message has this body; 0. */

@@ -1,9 +1,9 @@
 /* test_guid.c: the ids of bodies follow the clock, and still give distinct threads and hashes. */
-#include "storage/base/guid.h"
+#include "tests/unit/await.h"
 
 #include "storage/base/clock.h"
+#include "storage/base/guid.h"
 #include "storage/base/hash_key.h"
-#include "tests/unit/await.h"
 
 #include <check.h>
 #include <stdlib.h>
