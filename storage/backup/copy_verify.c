@@ -344,7 +344,6 @@ int copy_verify(const struct copy_verification *v, json_t **ret_missing)
 	struct verifier s = {
 		.v = v,
 		.bulk_files = g_hash_table_new(NULL, NULL),
-		/* A guid is 16 random bytes, as is a client's id. */
 		.suspects = g_hash_table_new_full(guid_hash, guid_equal, g_free, NULL),
 		.lost = g_hash_table_new_full(guid_hash, guid_equal, g_free, NULL),
 	};

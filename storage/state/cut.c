@@ -266,7 +266,6 @@ struct cut *cut_new(struct kv *state)
 	c->batch = kv_batch_new(state);
 	arena_init_large(&c->arena);
 	arena_init_large(&c->kept);
-	/* A guid is 16 random bytes, as is a client's id. */
 	c->touched = g_hash_table_new(guid_hash, guid_equal);
 	c->news = g_array_new(FALSE, FALSE, sizeof(struct cut_news));
 	cut_history_init(&c->history);
