@@ -234,7 +234,8 @@ class Route(Row):
         if status < 300 and self.route in ("DELETE /accounts/{name}",
                                            "PUT /accounts/{name}/access"):
             return
-        if self.route == "PUT /accounts/{name}/second-factor":  # It refuses the password first.
+        if self.route == "PUT /accounts/{name}/second-factor" and restriction == SEND_ONLY:
+            # With a second factor, IMAP refuses the main password before it checks the scope.
             assert request(site, self.route.replace("PUT", "DELETE"), "all", user.name)[0] < 300
         with imapc.Client(*site.address("imap")) as c:
             assert c.cmd("LOGIN %s pw" % user.name).code == "CONTACTADMIN"
