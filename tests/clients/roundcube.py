@@ -182,6 +182,7 @@ class Person:
 
     def list_by(self, column, order, threads=0):
         """As the dialog for the list's options does it."""
+        self.wait_for_list()
         self.browser.execute_script("rcmail.set_list_options(null, ...arguments)", column, order,
                                     threads)
         self.wait_for_list()
@@ -201,4 +202,6 @@ class Person:
             "return !rcmail.busy && (rcmail.command(...arguments), true)", *words), LIMIT, words[0])
 
     def wait_for_list(self):
-        until(lambda: not self.browser.execute_script("return rcmail.busy"), LIMIT, "a list")
+        """Any response clears rcmail.busy, and two overlapping lists are shown as one."""
+        until(lambda: not self.browser.execute_script("return rcmail.busy || $.active"), LIMIT,
+              "a list")
