@@ -60,7 +60,8 @@ struct auth_attempt {
 	bool is_cached;     /* the cache has answered in its place */
 	bool is_disabled;   /* it has disabled the user, according to the account's row */
 	bool has_password;  /* his account has one here, which alone decides */
-	bool admitting;     /* he is right; the other server is asked whether he may come in */
+	char *login_name;   /* as the client gave it, if that server has replaced `name` */
+	char *access_name;  /* whose access that server is checking; otherwise NULL */
 	bool late;          /* its answer; the client has been told */
 	bool guessed;       /* it does not answer, but most likely this is wrong */
 	char *why;          /* it is blocked or has expired */
@@ -74,6 +75,7 @@ struct auth_attempt {
 	int64_t last_login, password_used, secured; /* as in the account's row */
 	uint32_t userdb_limits;                     /* likewise */
 	bool follows_userdb;                        /* the userdb has yet to confirm the account */
+	bool is_access_respelled;                   /* `access_name` has had its other spelling */
 	bool rereads_row;                           /* the userdb has changed the account */
 	struct loop_deferred deferred;
 	struct throttle_turn turn;

@@ -341,6 +341,8 @@ static bool take_called(struct auth_attempt *t, const char *called)
 	if ((sasl_takes_tokens(t->sasl) && t->name.at[0] != '\0') || t->acts_for.bytes != 0)
 		good = good && account_name_same(name.at, t->name.at);
 	if (good && !same) {
+		g_free(t->login_name);
+		t->login_name = g_strdup(t->name.at);
 		buf_reset(&t->name);
 		buf_put_span(&t->name, buf_span(&name));
 		t->who.id.v = 0; /* that was the row of another */
@@ -420,16 +422,50 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 		attempt_finish(t, AUTH_FAILED);
 }
 
-/* USERS_ACCESS. Without an answer, the status in the account's row applies. */
+/* Without an answer or an entry, the status in the account's row applies. A master user's own
+ * entry is not followed, so its removal is noticed here. */
+static bool is_access_refused(const struct auth_attempt *t, enum users_said said)
+{
+	return said == USERS_BLOCKED || (said != USERS_YES && t->is_disabled) ||
+	       (said == USERS_NO && t->follows_userdb);
+}
+
+static void find_entered(struct auth_attempt *t);
+
 static void on_access(struct auth_attempt *t, const struct users_answer *a)
 {
+	g_autofree char *asked = g_steal_pointer(&t->access_name);
+
 	t->state = QUEUED;
+	if (a->said == USERS_NO && !t->is_access_respelled) {
+		t->is_access_respelled = true;
+		t->access_name = account_name_respelled(asked);
+	}
 	if (t->dropped)
 		attempt_end(t);
-	else if (a->said == USERS_BLOCKED || (a->said == USERS_UNAVAILABLE && t->is_disabled))
+	else if (t->access_name != NULL)
+		attempt_ask(t);
+	else if (is_access_refused(t, a->said))
 		finish_refused(t, a);
+	else if (t->acts_for.bytes != 0)
+		find_entered(t);
 	else
 		attempt_finish(t, AUTH_DONE);
+}
+
+/* The external server may have blocked a user whose password it holds, so it is asked unless it has
+ * just accepted that password. Returns whether it is asked. */
+static bool ask_for_access(struct auth_attempt *t)
+{
+	bool let_in = t->elsewhere && t->check.app == NULL && !(t->is_cached && t->is_disabled);
+
+	if (t->has_password || let_in || t->auth->users == NULL ||
+	    !users_know(t->auth->users, USERS_ACCESS))
+		return false;
+	assert(t->access_name == NULL);
+	t->access_name = g_strdup(t->current_name != NULL ? t->current_name : t->name.at);
+	attempt_ask(t);
+	return true;
 }
 
 static void on_said(void *data, const struct users_answer *a)
@@ -442,7 +478,7 @@ static void on_said(void *data, const struct users_answer *a)
 		t->dropped ? attempt_end(t) : attempt_finish(t, AUTH_FAILED);
 		return;
 	}
-	if (t->admitting) {
+	if (t->access_name != NULL) {
 		on_access(t, a);
 		return;
 	}
@@ -470,8 +506,8 @@ void attempt_ask(struct auth_attempt *t)
 	bool has_token = t->sasl != NULL && sasl_takes_tokens(t->sasl);
 	enum users_about about = has_token ? USERS_TOKEN : USERS_PASSWORD;
 	const struct users_question q = {
-		.about = t->admitting ? USERS_ACCESS : about,
-		.account = t->name.at,
+		.about = t->access_name != NULL ? USERS_ACCESS : about,
+		.account = t->access_name != NULL ? t->access_name : t->name.at,
 		.secret = buf_span(&t->secret),
 		.service = t->peer.service,
 		.address = t->address,
@@ -482,7 +518,7 @@ void attempt_ask(struct auth_attempt *t)
 					   .done = on_said,
 					   .gone = on_gone,
 					   .data = t,
-					   .waits = !t->admitting && !t->in_vain };
+					   .waits = t->access_name == NULL && !t->in_vain };
 
 	t->state = ASKING;
 	users_ask(t->auth->users, &q, &asker);
@@ -592,12 +628,9 @@ static void ask_userdb(struct auth_attempt *t)
 	userdb_follow(t->peer.front, &account, &(struct userdb_requester){ on_userdb, on_gone, t });
 }
 
-/* He is right. An account whose password another server has may be blocked there: whom that one has
- * not just let in, it has to be asked about. */
+/* The credential is right, and `who` is the account that it opens. */
 static void admit(struct auth_attempt *t)
 {
-	bool let_in = t->elsewhere && t->check.app == NULL && !(t->is_cached && t->is_disabled);
-
 	if (t->acts_for.bytes == 0 && is_token_revoked(t)) {
 		attempt_refuse_token(t);
 		return;
@@ -612,11 +645,7 @@ static void admit(struct auth_attempt *t)
 		ask_userdb(t);
 		return;
 	}
-	t->admitting = !t->has_password && !let_in && t->acts_for.bytes == 0 &&
-		       t->auth->users != NULL && users_know(t->auth->users, USERS_ACCESS);
-	if (t->admitting)
-		attempt_ask(t);
-	else
+	if (t->acts_for.bytes != 0 || !ask_for_access(t))
 		attempt_finish(t, AUTH_DONE);
 }
 
@@ -666,6 +695,20 @@ static bool has_own_password(const struct auth_attempt *t, const Tm__AccountRow 
 	return t->acts_for.bytes == 0 && t->elsewhere && !is_elsewhere(t, row);
 }
 
+/* A login name such as a second address has no row, so the cache has answered without knowing when
+ * the account was secured. Returns whether the question is repeated. */
+static bool ask_again_if_secured(struct auth_attempt *t, const Tm__AccountRow *row)
+{
+	if (!t->is_cached || t->login_name == NULL || t->acts_for.bytes != 0 ||
+	    row->secured == t->secured)
+		return false;
+	t->secured = row->secured;
+	buf_reset(&t->name);
+	buf_put(&t->name, t->login_name, strlen(t->login_name) + 1);
+	attempt_ask(t);
+	return true;
+}
+
 static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	if (row == NULL && t->not_here) {
@@ -685,6 +728,8 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		attempt_finish(t, t->acts_for.bytes != 0 ? AUTH_NOT_ALLOWED : AUTH_FAILED);
 		return;
 	}
+	if (ask_again_if_secured(t, row))
+		return;
 	if (t->acts_for.bytes != 0) {
 		t->credential.master_stamp = t->stamp;
 		t->master_scope = t->scope;
@@ -699,6 +744,12 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		buf_put_span(&t->name, buf_span(&t->acts_for));
 	}
 	admit(t);
+}
+
+static void find_entered(struct auth_attempt *t)
+{
+	t->entering = true;
+	attempt_find_row(t);
 }
 
 /* `row` is NULL if only the token's issuer knows the master user. */
@@ -733,14 +784,8 @@ void attempt_enter(struct auth_attempt *t)
 		finish_restricted(t);
 		return;
 	}
-	if (t->acts_for.bytes != 0 && t->is_cached && t->is_disabled) {
-		attempt_finish(t, AUTH_BLOCKED);
-		return;
-	}
-	if (t->acts_for.bytes == 0 && t->who.id.v != 0) {
+	if (t->acts_for.bytes == 0 && t->who.id.v != 0)
 		admit(t);
-		return;
-	}
-	t->entering = true;
-	attempt_find_row(t);
+	else if (t->acts_for.bytes == 0 || !ask_for_access(t))
+		find_entered(t);
 }

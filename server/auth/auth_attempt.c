@@ -51,6 +51,8 @@ void attempt_free(struct auth_attempt *t)
 		tm__account_row__free_unpacked(t->found, NULL);
 	buf_free(&t->acts_for);
 	g_free(t->master);
+	g_free(t->login_name);
+	g_free(t->access_name);
 	g_free(t->why);
 	g_free(t->refusal);
 	g_strfreev(t->groups);

@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 import pytest
 
+from lib import imapc
 from lib.mails import simple_mail
 from lib.mtac import tidemark
 from lib.server import binary
@@ -270,10 +271,55 @@ def test_a_disabled_user_stays_locked_out_after_a_restart(new_slapd: NewSlapd) -
             slapd.replace(user_dn(uid), "nsAccountLock", state)
             assert site.log_in(uid, "wrong") == FAILED
             wait_until(lambda: sum("user's status" in line for line in site.server.logs) > count)
+        assert site.log_in(kim, apps[kim]) == BLOCKED
         slapd.kill()
         assert site.server.stop() == 0
         site.server.start()
         assert [site.log_in(name, app) for name, app in apps.items()] == ["OK", "OK", BLOCKED]
+
+
+def test_a_disabled_user_stays_locked_out_after_the_removal(new_slapd: NewSlapd) -> None:
+    slapd = new_slapd()
+    with LdapSite([slapd.url], {"follow-userdb": False}) as site:
+        assert site.log_in(JOE) == "OK"
+        app = site.app_password(JOE)
+        slapd.replace(user_dn("joe"), "nsAccountLock", "TRUE")
+        assert site.log_in(JOE, app) == BLOCKED
+        site.server.wait_log("user's status")
+        slapd.change(user_dn("joe"), "delete")
+        assert site.log_in(JOE, app) == BLOCKED
+
+
+def test_a_disabled_or_removed_master_user_opens_no_account(new_slapd: NewSlapd) -> None:
+    def acts_for_joe() -> Any:
+        tls = imapc.insecure_tls()
+        tls.load_cert_chain(site.server.path("alice.pem"), site.server.path("alice.key"))
+        with imapc.Client(site.server.host, site.server.ports["imaps"], tls=tls) as c:
+            result = c.authenticate("EXTERNAL", initial=JOE.encode())
+            return "OK" if result.ok else result.code
+
+    slapd = new_slapd()
+    dn = slapd.add_user("alice", mail="alice")
+    with LdapSite([slapd.url], env={"TIDEMARKD_AUTH_MASTER_USERS": "alice"}, **MAPPINGS) as site:
+        assert site.log_in("alice") == acts_for_joe() == "OK"
+        for state, outcome in ("TRUE", BLOCKED), ("FALSE", "OK"):
+            slapd.replace(dn, "nsAccountLock", state)
+            assert acts_for_joe() == outcome
+        slapd.change(dn, "delete")
+        assert acts_for_joe() == BLOCKED
+
+
+def test_securing_voids_the_cached_password_of_every_login_name(new_slapd: NewSlapd) -> None:
+    slapd, names = new_slapd(), ("joe", JOE)
+    with LdapSite([slapd.url], {"cache": "1h"}, **MAPPINGS) as site:
+        assert [site.log_in(name) for name in names] == ["OK", "OK"]
+        slapd.replace(user_dn("joe"), "userPassword", "new")
+        assert [site.log_in(name) for name in names] == ["OK", "OK"]
+        site.server.admin.checked("POST", "/accounts/%s/secure" % JOE, {})
+        assert [site.log_in(name) for name in names] == [FAILED, FAILED]
+        assert [site.log_in("joe", "new") for _ in range(2)] == ["OK", "OK"]
+        slapd.kill()
+        assert [site.log_in("joe", "new"), site.log_in("joe")] == ["OK", UNAVAILABLE]
 
 
 def test_status_warns_while_all_servers_are_down(new_slapd: NewSlapd) -> None:

@@ -145,8 +145,10 @@ class LdapSite:
     """A running Tidemark. The arguments extend its sections `users` and `ldap`."""
 
     def __init__(self, servers: list[str], users: Optional[dict[str, Any]] = None,
-                 secret: str = "service", **ldap: Any) -> None:
-        self.server = s = Server(env={"LDAPTLS_REQCERT": "never"})  # This must have no effect.
+                 secret: str = "service", env: Optional[dict[str, str]] = None,
+                 **ldap: Any) -> None:
+        # LDAPTLS_REQCERT must have no effect.
+        self.server = s = Server(env={"LDAPTLS_REQCERT": "never", **(env or {})})
         with open(s.path("ldap.secret"), "w") as f:
             f.write(secret + "\n")
         s.extra = "partitions: 4\nusers: %s\nldap: %s\n" % (
