@@ -90,6 +90,8 @@ def test_a_login_that_may_not_send_sets_up_nothing_that_sends(site: Site, limite
     own = Console(site.server.ports["console"]).login(user.name, password)
     assert own.status("PUT", "/me/vacation", away) == 403
     assert own.status("PUT", "/me/forwarding", {"to": ["spy@x.example"]}) == 403
+    for setting in "forwarding", "filters", "vacation":
+        assert own.status("DELETE", "/me/pauses/" + setting) == 403
     assert site.deliver(user) == 250 and site.relay.take() == []
     user.put("/vacation", away)
     own.call("PUT", "/me/vacation", {"isEnabled": False})

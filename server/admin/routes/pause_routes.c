@@ -97,6 +97,11 @@ static void begin_confirmation(struct account_routes *a, struct request *r, uint
 			      "an application password cannot confirm a paused setting");
 		return;
 	}
+	if (r->cannot_send && bits != 0) {
+		request_error(r, HTTP_FORBIDDEN,
+			      "this login may not send mail, so it cannot confirm this setting");
+		return;
+	}
 	struct pending *p = pending_about(a, r, r->name);
 
 	if (p == NULL)
