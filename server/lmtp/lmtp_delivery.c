@@ -309,6 +309,7 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 					       .report = &r->report,
 					       .address = r->address,
 					       .original = r->original,
+					       .unshared_original = r->part->original,
 					       .is_alias = r->is_alias,
 					       .account = r->account,
 					       .name = r->name,
@@ -625,12 +626,9 @@ static void put_originals(struct lmtp_delivery *d)
 {
 	for (size_t i = 0; i < d->part_count; i++) {
 		struct part *p = &d->parts[i];
-		if (p->original == NULL || p->upload == NULL)
-			continue;
-		char *field = g_strdup_printf("X-Original-To: %s\r\n", p->original);
 
-		(void)upload_put(p->upload, span_str(field));
-		g_free(field);
+		if (p->upload != NULL)
+			lmtp_store_put_original(p->upload, p->original);
 	}
 }
 

@@ -170,6 +170,7 @@ static void store(struct filter *f, Tm__SieveStore *const *stores, size_t count)
 					      .texts = &f->texts,
 					      .places = f->places,
 					      .original = f->o.common->copy,
+					      .unshared_original = f->o.unshared_original,
 					      .done = on_stored,
 					      .data = f };
 

@@ -64,12 +64,13 @@ struct lmtp_filter_options {
 	struct front *front;
 	const struct lmtp_filtering *common;
 	struct lmtp_origin *origin;
-	struct lmtp_report *report; /* is filled in */
-	const char *address;        /* as in RCPT */
-	const char *original;       /* lmtp_recipient_original() */
-	bool is_alias;              /* `address` is not the account's own */
-	const char *account;        /* its key */
-	const char *name;           /* its current name */
+	struct lmtp_report *report;    /* is filled in */
+	const char *address;           /* as in RCPT */
+	const char *original;          /* lmtp_recipient_original() */
+	const char *unshared_original; /* as in struct lmtp_store_options */
+	bool is_alias;                 /* `address` is not the account's own */
+	const char *account;           /* its key */
+	const char *name;              /* its current name */
 	account_id account_id;
 	bool is_suspended;  /* its domain is */
 	uint32_t paused;    /* bits of enum pause */

@@ -17,6 +17,7 @@
 #include "storage/base/special_use.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -255,6 +256,15 @@ static void send_text(void *data)
 	upload_finish(s->upload);
 }
 
+void lmtp_store_put_original(struct upload *u, const char *address)
+{
+	if (address == NULL)
+		return;
+	g_autofree char *field = g_strdup_printf("X-Original-To: %s\r\n", address);
+
+	(void)upload_put(u, span_str(field)); /* it fits any window */
+}
+
 static void begin_message(struct store *s)
 {
 	const struct upload_owner owner = { .data = s,
@@ -271,6 +281,7 @@ static void begin_message(struct store *s)
 	s->sent = 0;
 	s->all_sent = false;
 	s->upload = upload_begin(front_router(s->o.front), s->account, 0, false, &owner);
+	lmtp_store_put_original(s->upload, s->o.unshared_original);
 	send_text(s);
 }
 

@@ -13,6 +13,7 @@
 #include "server/sieve/frame.h"
 
 struct lmtp_report;
+struct upload;
 
 /* All of it stays until done(). */
 struct lmtp_store_options {
@@ -27,11 +28,15 @@ struct lmtp_store_options {
 	const struct frame_files *texts;  /* of changed ones */
 	const struct lmtp_places *places; /* that `stores` mean; NULL: what they say */
 	struct lmtp_copy *original;       /* the message again, for other accounts */
+	/* The X-Original-To that `message` has, but `original` and `texts` lack; or NULL. */
+	const char *unshared_original;
 	/* Once, never from within lmtp_store_begin(). DONE: all is durable. */
 	void (*done)(void *data, Tm__Outcome outcome);
 	void *data;
 };
 void lmtp_store_begin(const struct lmtp_store_options *o);
+/* Adds an X-Original-To field to an upload's header, unless `address` is NULL. */
+void lmtp_store_put_original(struct upload *u, const char *address);
 /* It may work later; everything else is as the account is. */
 bool lmtp_store_is_temporary(Tm__Outcome o);
 

@@ -17,7 +17,8 @@ from sieve_scripts import NEEDS_SIEVE
 
 NUMBERS = itertools.count()
 MISSING = "NOTFOUND "
-SCRIPT = """require "vacation";
+SCRIPT = """require ["vacation", "editheader"];
+if header "Subject" "edited" { addheader "X-Edited" "yes"; }
 if header "Subject" "closed" { vacation "Closed."; }
 if header "Subject" "desk" { vacation :from "desk@hoster.example" "Closed."; }
 """
@@ -65,11 +66,11 @@ def bind(s, address):
     return targets.split(",")
 
 
-def deliver(s, recipients, first="NOOP"):
+def deliver(s, recipients, first="NOOP", **mail):
     with Lmtp(s.host, s.ports["lmtp"]) as m:
         m.lhlo()
         m.okay(first)
-        accepted, stored = m.deliver(recipients, simple_mail())
+        accepted, stored = m.deliver(recipients, simple_mail(**mail))
         return stored[0].code if accepted[0].code == 250 else accepted[0].code
 
 
@@ -162,7 +163,10 @@ def test_the_owner_of_a_catch_all_sees_the_address_but_others_do_not(s):
     assert deliver(s, bind(s, "blind@all.example") + bind(s, ann)) == 250
     assert "X-Original-To: shop@all.example\r\n" in inbox(s, joe)[0]
     assert "X-Original-To: blind@all.example\r\n" in inbox(s, joe)[1]
-    assert "blind@" not in inbox(s, ann)[0]
+    assert deliver(s, bind(s, "blind@all.example") + bind(s, ann), subject="edited") == 250
+    assert "X-Edited: yes" in inbox(s, joe)[2]
+    assert inbox(s, joe)[2].count("X-Original-To: blind@all.example\r\n") == 1
+    assert not any("blind@" in mail for mail in inbox(s, ann))
     trace = str(s.admin.checked("GET", "/accounts/%s/trace" % joe))
     assert "shop@all.example" in trace and "blind@all.example" in trace and ".invalid" not in trace
 
