@@ -214,6 +214,15 @@ def test_keys_are_imported_from_opendkim_and_rspamd(s, domain, tmp_path):
     assert imported("table") == ([], {"active": "a.b", "retired": "one"})
 
 
+def test_a_key_named_after_its_domain_replaces_no_other_domains_key(s, domain, tmp_path):
+    add_domain(s.admin, domain + ".au")
+    before = selectors(s.admin, domain)
+    (tmp_path / (domain + ".au.key")).write_text(dkim_key()[0])
+    done = tidemark("domain", "import-dkim", "--from", str(tmp_path), "--admin", s.at)
+    assert done.returncode == 1 and "pass --selector" in done.stderr
+    assert selectors(s.admin, domain) == before
+
+
 def test_unusable_dkim_keys_are_refused(s, domain):
     good = dkim_key()[0]
     for selector, key in (("a b", good), ("a\n", good), ("", good), ("a." * 120 + "a", good),

@@ -6,7 +6,7 @@ import re
 from typing import Iterator, NamedTuple
 
 from tidemark.account_names import ascii_domain
-from tidemark.admin import Json, path_part
+from tidemark.admin import Json, Refused, path_part
 from tidemark.domain.keys import pem_blocks
 from tidemark.domain.verbs import Command
 from tidemark.messages import Trouble, Usage, counted, say
@@ -42,6 +42,21 @@ def keys_in_directory(directory: pathlib.Path, selector: str) -> Iterator[KeyFil
                 yield KeyFile(domain, last, path)
 
 
+def refuse_plain_names(c: Command, keys: list[KeyFile]) -> None:
+    """Among files named DOMAIN.key, example.com.au.key would replace the key of example.com."""
+    for key in keys:
+        if key.path.stem == "%s.%s" % (key.domain, key.selector) and is_hosted(c, key.path.stem):
+            raise Trouble("%s is named after a domain without a selector; pass --selector. "
+                          "Nothing was imported" % key.path)
+
+
+def is_hosted(c: Command, domain: str) -> bool:
+    try:
+        return bool(c.admin.get("/domains/%s/hosted" % path_part(domain))["hosted"])
+    except Refused:  # such as for a name that is no domain
+        return False
+
+
 def find_keys(c: Command) -> list[KeyFile]:
     selector = c.given.selector or ""
     if c.given.key and c.name and selector and not c.given.source:
@@ -49,7 +64,9 @@ def find_keys(c: Command) -> list[KeyFile]:
     if c.given.key or not c.given.source:
         raise Usage("pass either NAME, --selector and --key, or --from")
     source = pathlib.Path(c.given.source)
-    found = keys_in_directory(source, selector) if source.is_dir() else keys_in_table(source)
+    found = list(keys_in_directory(source, selector) if source.is_dir() else keys_in_table(source))
+    if source.is_dir() and not selector:
+        refuse_plain_names(c, found)
     keys = [key for key in found if selector in ("", key.selector) and
             (not c.name or ascii_domain(key.domain.lower()) == ascii_domain(c.name.lower()))]
     if not keys:
