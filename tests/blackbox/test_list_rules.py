@@ -92,6 +92,12 @@ def test_a_status_is_heeded(read, heading, good, bad):
      {"columns": {"displayName": "ignore"}}, [("a@x", None, False)]),
     ("mail", "email,paid\na@x,no", "--column paid=active", {"columns": {"paid": "active"}},
      [("a@x", "", True)]),
+    ("mail", "Email,Forward To\na@x,boss@x", "--column 'Forward To=old'",
+     {"columns": {"Forward To": "ignore"}}, [("a@x", "", False)]),
+    ("mail", "Email,Manager Email\na@x,boss@x", "not known to contain login names",
+     {"columns": {"2": "old"}}, [("boss@x", "", False)]),
+    ("mail", "Email,First Name,Last Name\na@x,Ann,Lee", "not known to contain passwords",
+     {"columns": {"2": "ignore", "3": "ignore"}}, [("a@x", "", False)]),
     ("aliases", "alias,goto,cc\na@x,b@x,c@x", "contains addresses", {"columns": {"cc": "target"}},
      {"a@x": ["b@x", "c@x"]}),
     ("aliases", "mailbox,alias,also\nb@x,a@x,c@x", "--column also=ignore",
@@ -118,6 +124,7 @@ def test_a_row_whose_status_is_in_doubt_stops_the_import(read, capsys, text):
     ("users", "a,Welcome1\nb,Welcome1\nc,Welcome1", "3 accounts have the same password"),
     ("mail", "a,,Welcome1\nb,,Welcome1\nc,,Welcome1", "3 accounts have the same password"),
     ("users", "Osoite,Osasto\na@x,Sales", "'Osasto' is not known to contain passwords"),
+    ("mail", "Email,Osasto\na@x,Sales", "'Osasto' is not known to contain login names"),
     ("users", "a,****", "a mask"), ("aliases", "alias,goto,note\na@x,b@x,old", "headings: note")])
 def test_only_a_strict_import_stops_for_a_warning(read, capsys, kind, text, warning):
     assert read(kind, text) and warning in capsys.readouterr().err

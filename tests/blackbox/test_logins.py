@@ -135,6 +135,17 @@ def test_a_mask_or_a_disabled_row_opens_no_account(connect, admin, server, name)
     assert plain(connect(), name + "-c", "pw").code == "CONTACTADMIN"
 
 
+def test_an_update_lifts_only_the_restrictions_that_its_table_states(admin, server, name):
+    def restrictions_after(text):
+        assert ops_account(server, "import", "-", "--update", text=text % name).returncode == 0
+        return [sorted({"blocked", "networks"} & set(a)) for a in admin.list() if a["name"] == name]
+    admin.add(name, "pw")
+    admin.checked("PUT", "/accounts/%s/access" % name, {"blocked": "Unpaid", "networks": ["::1"]})
+    assert restrictions_after("name,password\n%s,new\n") == [["blocked", "networks"]]
+    assert restrictions_after("name,password,active\n%s,new,1\n") == [["networks"]]
+    assert restrictions_after("%s:{PLAIN}new\n") == [[]]
+
+
 def test_who_may_log_in(connect, admin, server, name):
     """However right the password is, and whatever else opens the account."""
     admin.add(name, "pw")

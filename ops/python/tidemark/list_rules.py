@@ -37,6 +37,7 @@ OTHER_MASKS = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(name\?|ref!|value!
                          r"[<\[(](none|null|empty|not set|encrypted|password)[>\])]|"
                          r"none|null|nan|undefined|value-blocked|"
                          r"system\.(security\.securestring|byte\[\])|\*lk\*", re.I)
+CONTENTS = {"password": "passwords", "old": "login names on the source server"}
 ACCOUNT_DISABLED_BIT = 2  # of userAccountControl
 SHARED_FROM = 3  # accounts with the same password
 VALUES_SHOWN = 5
@@ -137,6 +138,19 @@ class Review:
             say("columns: " + ", ".join("%s=%s" % (table.label(at), used[at])
                                         for at in sorted(used)))
 
+    def assumed(self, table: Table, at: int, meaning: str) -> None:
+        """Takes a column that has its meaning, a key of CONTENTS, only by its position."""
+        if not table.title(at) or kind_of(table.title(at)) == meaning or table.is_taken(at):
+            return
+        text = "the column '%s' is not known to contain %s" % (table.title(at), CONTENTS[meaning])
+        advice = "pass %s or %s" % (column_option(table, at, meaning),
+                                    column_option(table, at, "ignore"))
+        rows = [row for row in table.rows if row.cell(at).strip().lower() not in EMPTY]
+        if HARMLESS.fullmatch(heading_word(table.title(at))) or has_other_addresses(rows, at, [0]):
+            self.stops.append("%s; %s" % (text, advice))
+        else:
+            self.warn("%s, but is read as such; %s" % (text, advice))
+
     def unknown(self, table: Table, at: int, what: str, meanings: tuple[str, ...]) -> None:
         self.stops.append("the column '%s' contains %s, and its meaning is unknown; pass %s" % (
             table.label(at), what, " or ".join(
@@ -176,18 +190,6 @@ class Review:
                        shlex.quote(value + "=disabled"), column_option(table, at, "ignore")))
 
     # ---- passwords ----
-
-    def assumed_passwords(self, table: Table, at: int) -> None:
-        """Takes a column that holds the passwords only by its position."""
-        if not table.title(at) or kind_of(table.title(at)) == "password" or table.is_taken(at):
-            return
-        text = "the column '%s' is not known to contain passwords" % table.title(at)
-        advice = "pass %s or %s" % (column_option(table, at, "password"),
-                                    column_option(table, at, "ignore"))
-        if HARMLESS.fullmatch(heading_word(table.title(at))):
-            self.stops.append("%s; %s" % (text, advice))
-        else:
-            self.warn("%s, but is read as such; %s" % (text, advice))
 
     def passwords(self, passwords: Iterable[tuple[int, str]], masked: list[int]) -> None:
         """Takes the line number and the password of each account, and the lines with a mask."""

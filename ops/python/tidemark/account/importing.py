@@ -42,8 +42,8 @@ def bring(admin: Admin, line: Line, said: Given, closed: set[str]) -> str:
         if not said.update:
             return "existing"
         done = "changed"
-    if limited or (done == "changed" and name_key(line.name) in closed):
-        admin.ask("PUT", path + "/access", line.access._asdict())
+    if limited or (done == "changed" and line.stated and name_key(line.name) in closed):
+        admin.ask("PUT", path + "/access", {key: getattr(line.access, key) for key in line.stated})
     if (limited or done == "changed") and not line.is_masked:
         admin.ask("PUT", path, secret)
     if line.quota.limits and not has_quota:
@@ -62,6 +62,7 @@ def preview(line: Line, exists: bool, update: bool) -> str:
         return "existing"
     facts = ["with its present password" if exists and line.is_masked else
              "without a password" if line.hash is None else "with a password",
+             "with its present status" if exists and not line.stated else
              "active" if line.access.blocked is None else "blocked",
              *("only from " + network for network in line.access.networks),
              *("%s limit %s" % limit for limit in line.quota.limits.items())]

@@ -46,6 +46,7 @@ class Line(NamedTuple):
     access: Access
     is_masked: bool   # the list hides the password, so an existing account keeps its own
     is_disabled: bool  # by a status column
+    stated: tuple[str, ...]  # the fields of `access` that the list has a say in
 
 
 class UserList(NamedTuple):
@@ -220,7 +221,16 @@ def is_stray(fields: Fields, has_addresses: bool) -> bool:
             and fields.row.separator != ":")
 
 
-def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool) -> Line:
+def stated_access(fields: Fields, access: Access, has_status: bool) -> tuple[str, ...]:
+    """Dovecot's fields allow whatever they do not restrict. A table that lacks them says nothing
+    about networks, and without a status nothing about blocks."""
+    if fields.row.separator == ":" or access.networks:
+        return Access._fields
+    return ("blocked",) if has_status or access.blocked is not None else ()
+
+
+def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool | None) -> Line:
+    """`is_disabled` is None if the list has no status."""
     try:
         quota = quota_of(fields.quota)
     except BadQuota as e:
@@ -230,7 +240,8 @@ def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool) 
     if is_disabled:
         access = access._replace(blocked=access.blocked or BLOCKED)
     return Line(fields.row.number, fields.name, hash_of(fields, scheme, is_plaintext), quota,
-                access, is_mask(fields.password), is_disabled)
+                access, is_mask(fields.password), bool(is_disabled),
+                stated_access(fields, access, is_disabled is not None))
 
 
 # ---- the list ----
@@ -266,12 +277,13 @@ def read_users(path: str, scheme: str, rules: Rules) -> UserList:
         say("warning: the list contains no accounts")
     review_columns(review, table, rows)
     disabled = review.disabled(table)
+    has_status = any(row.cell(at).strip() for at in table.statuses() for row in table.rows)
     is_plaintext = not scheme and has_plaintext(table, rows)
     if is_plaintext:
         say("the list contains no password hashes, so its passwords are read as plaintext")
     column = password_column(table)
     if (is_plaintext or scheme) and column is not None and not table.heading:
-        review.assumed_passwords(table, column)
+        review.assumed(table, column, "password")
     found = UserList([], [], [f.name for f in rows if not may_log_in(f)])
     first: dict[str, Line] = {}
     has_addresses = all("@" in f.name for f in rows if f.password) and any(f.password for f in rows)
@@ -289,7 +301,7 @@ def read_users(path: str, scheme: str, rules: Rules) -> UserList:
             found.faults.append("line %d: %s" % (number, fault))
             continue
         try:
-            line = line_of(fields, scheme, is_plaintext, number in disabled)
+            line = line_of(fields, scheme, is_plaintext, number in disabled if has_status else None)
             earlier = first.setdefault(name_key(line.name), line)
             if line.is_disabled and not earlier.is_disabled:
                 review.stops.append("line %d disables %s, but line %d does not; remove one of them"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from tidemark.account_names import normal_name
-from tidemark.list_rules import Review, Rules, is_mask
+from tidemark.list_rules import CONTENTS, Review, Rules, is_mask
 from tidemark.lists import Table, kind_of, name_fault, read_table
 
 
@@ -45,7 +45,11 @@ def review_list(table: Table, accounts: list[Account], rules: Rules) -> None:
                    domain=table.column("domain"))
     width = max(len(table.titles), *(len(row.cells) for row in table.rows))
     used = {at: kind for kind, at in columns.items() if at is not None and at < width}
-    review.columns(table, used, [at for at in used if at and not kind_of(table.title(at))])
+    assumed = [at for at in used if at and not kind_of(table.title(at))]
+    review.columns(table, used, assumed)
+    for at in assumed:
+        if used[at] in CONTENTS:
+            review.assumed(table, at, used[at])
     disabled, masked = review.disabled(table), []
     for row, account in zip(table.rows, accounts):
         account.is_disabled = row.number in disabled

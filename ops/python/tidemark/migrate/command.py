@@ -221,7 +221,12 @@ class Importing:
 
     def make_accounts(self, accounts: list[Account]) -> None:
         """With passwords that nobody knows, until the operator sets others."""
-        for account in self.missing_accounts(accounts):
+        missing = self.missing_accounts(accounts)
+        for account in accounts:
+            if account.is_disabled and account not in missing:
+                say("warning: %s is disabled in the list, but the import does not block existing "
+                    "accounts; use tidemark account block" % account.name)
+        for account in missing:
             self.here.create(account.name, secrets.token_urlsafe(32))
             if account.is_disabled:
                 self.here.block(account.name, BLOCKED)
