@@ -407,6 +407,7 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 	case USERS_YES:
 		t->not_here = a->mail_elsewhere;
 		t->is_cached = a->is_cached;
+		t->confirmed = a->confirmed;
 		if (sasl_takes_tokens(t->sasl))
 			take_grant(t, a->grant);
 		if (take_called(t, a->account)) {
@@ -511,6 +512,7 @@ void attempt_ask(struct auth_attempt *t)
 		.secret = buf_span(&t->secret),
 		.service = t->peer.service,
 		.address = t->address,
+		.is_master = t->acts_for.bytes != 0,
 		.secured = t->secured,
 		.login = login_share_key(t->auth, &t->peer, t->name.at),
 	};
@@ -700,7 +702,7 @@ static bool has_own_password(const struct auth_attempt *t, const Tm__AccountRow 
 static bool ask_again_if_secured(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	if (!t->is_cached || t->login_name == NULL || t->acts_for.bytes != 0 ||
-	    row->secured == t->secured)
+	    row->secured == t->secured || t->confirmed > row->secured)
 		return false;
 	t->secured = row->secured;
 	buf_reset(&t->name);

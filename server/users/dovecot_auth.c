@@ -284,16 +284,16 @@ static void look_for_name(struct dovecot_auth *d, struct ask *q)
 	put_question(d, q);
 }
 
-/* It exists or not, so it is kept out, or is none of Dovecot's business. It may then be a
- * disabled user of an LDAP directory that has not answered. */
+/* A name that exists is refused. Dovecot need not know a master user, unless an LDAP directory
+ * that may have disabled that user has not answered. */
 static void take_name(struct dovecot_auth *d, struct ask *q, bool exists)
 {
 	if (exists)
 		q->why = g_strdup("This account is not allowed to log in from your network");
 	users_answer(d->users, q,
-		     exists          ? USERS_BLOCKED
-		     : q->unanswered ? USERS_NO
-				     : USERS_YES,
+		     exists                           ? USERS_BLOCKED
+		     : q->is_master && !q->unanswered ? USERS_YES
+						      : USERS_NO,
 		     NULL);
 }
 
@@ -320,9 +320,9 @@ static void take_answer(struct dovecot_auth *d, char **fields)
 	if (q == NULL || !(yes || unknown || strcmp(fields[0], "FAIL") == 0))
 		return; /* VERSION, MECH, SPID, CUID, COOKIE, DONE; or it came too late */
 	g_hash_table_remove(d->asked, &q->id);
-	if (q->about == USERS_ACCESS && unknown && !q->by_name)
+	if (q->about == USERS_ACCESS && unknown && !q->by_name && !q->is_master)
 		look_for_name(d, q);
-	else if (q->about == USERS_ACCESS && q->by_name && (yes || unknown))
+	else if (q->about == USERS_ACCESS && (unknown || (q->by_name && yes)))
 		take_name(d, q, yes);
 	else if (yes && name)
 		take_entry(d, q, fields + 2);

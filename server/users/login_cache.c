@@ -179,7 +179,8 @@ enum cached login_cache_look(struct login_cache *c, const struct login *l, uint6
 		return l->secret.at != NULL && s == NULL && has_password(c, p, now_ms)
 			       ? CACHED_OTHER
 			       : CACHED_NOT;
-	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota, p->groups };
+	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota, p->groups,
+				    now_ms - since };
 	return now_ms - since < c->fresh_ms ? CACHED_FRESH : CACHED_OLD;
 }
 

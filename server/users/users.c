@@ -27,6 +27,7 @@ enum source {
 	SOURCES
 };
 enum { LOOK_MILLISECONDS = 250, WAITS_MAX = 2, LDAP_PROBE_MILLISECONDS = 5000 };
+enum { US_PER_MS = 1000, MS_PER_SECOND = 1000 };
 
 static const struct fair_limits question_limits = {
 	.lanes[FAIR_RESERVED] = { .capacity = OUTSIDE_WAITING_MAX },
@@ -187,7 +188,7 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 {
 	const struct login l = login_of(q);
 	const struct login_said right = { q->called == NULL ? q->account : q->called,
-					  q->answer.mail_elsewhere, q->answer.quota, q->groups };
+					  q->answer.mail_elsewhere, q->answer.quota, q->groups, 0 };
 
 	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
 		return;
@@ -221,12 +222,18 @@ static enum users_said said_without_answer(const struct users *u, const struct a
 		       : USERS_UNAVAILABLE;
 }
 
+static int64_t confirmation_time(const struct login_said *cached)
+{
+	return (int64_t)((clock_real_us() / US_PER_MS - cached->age_ms) / MS_PER_SECOND);
+}
+
 static void end_cached(struct users *u, struct ask *q, const struct login_said *cached)
 {
 	q->called = g_strdup(cached->account);
 	q->answer.mail_elsewhere = cached->mail_elsewhere;
 	q->answer.quota = cached->quota;
 	q->answer.is_cached = true;
+	q->answer.confirmed = confirmation_time(cached);
 	q->groups = g_strdupv((char **)(uintptr_t)cached->groups);
 	end(u, q, USERS_YES);
 }
@@ -276,6 +283,7 @@ static void tell_early(struct users *u, struct ask *q, enum users_said said,
 	leave_line(u, q);
 	q->early.said = said;
 	q->early.is_cached = cached != NULL;
+	q->early.confirmed = cached == NULL ? 0 : confirmation_time(cached);
 	q->early.mail_elsewhere = cached != NULL && cached->mail_elsewhere;
 	q->early.quota = cached == NULL ? quota_all(QUOTA_PRESET) : cached->quota;
 	q->early_called = cached == NULL ? NULL : g_strdup(cached->account);
@@ -494,6 +502,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->about = question->about;
 	q->wants_quota = question->wants_quota;
 	q->skips_cache = question->skips_cache;
+	q->is_master = question->is_master;
 	q->secured = question->secured;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);

@@ -79,6 +79,7 @@ struct users_answer {
 	struct token_grant grant; /* with YES for a token */
 	char *const *groups; /* with the quota; ends with NULL; NULL: the server assigns none */
 	bool is_cached;      /* with YES; a late answer from the cache has no groups */
+	int64_t confirmed; /* with `is_cached`: when the server gave that answer, in unix seconds */
 };
 
 struct users_question {
@@ -89,6 +90,7 @@ struct users_question {
 	const char *address; /* of the client */
 	bool wants_quota;    /* only with USERS_NAME */
 	bool skips_cache;    /* the cache applies only if the server does not answer */
+	bool is_master;      /* only with USERS_ACCESS: the user wants to act for another */
 	int64_t secured;     /* as in AccountRow; a change voids the cached passwords */
 
 	struct fair_key login; /* whose share it uses; {0}: the room reserved for deliveries */

@@ -39,6 +39,7 @@ users:
 %s%s%s""" % (dovecot.path("tidemark-client"), dovecot.path("tidemark-userdb"), users, extra,
              sieve if os.path.exists(WORKER) else ""))
     s.ports["sieve"] = port
+    s.env["TIDEMARKD_AUTH_MASTER_USERS"] = "boss"
     s.start()
     return s
 
@@ -121,6 +122,30 @@ def test_an_outage_does_not_let_a_blocked_account_back_in(dovecot):
             assert [plain(s, *login).ok for login in phones.items()] == [False, True]
     finally:
         ended(s)
+
+
+def test_a_blocked_account_stays_locked_out_after_its_removal(server, dovecot):
+    s = server
+    dovecot.set_users({"gil": "pw"}, gil="nologin=y")
+    s.admin.add("gil", None)
+    phone = app_password(s, "gil")
+    wait_until(lambda: plain(s, "gil", phone).code == "CONTACTADMIN")
+    s.wait_log("account=gil status=disabled")
+    dovecot.set_users({"hal": "pw"})
+    wait_until(lambda: plain(s, "hal", "pw").ok)
+    assert plain(s, "gil", phone).code == "CONTACTADMIN"
+
+
+def test_only_nologin_refuses_the_token_of_a_master_user(server, dovecot, service):
+    def acts_for_ida():
+        return bearer(server, "XOAUTH2", "ida*boss", "boss")
+    server.admin.add("ida", "pw")
+    service.tokens["boss"] = {"email": "boss"}
+    assert acts_for_ida().ok  # Dovecot does not know the user.
+    dovecot.set_users({"boss": "pw"}, boss="nologin=y")
+    wait_until(lambda: acts_for_ida().code == "CONTACTADMIN")
+    dovecot.set_users({"boss": "pw"}, boss="allow_nets=192.0.2.0/24")
+    wait_until(lambda: acts_for_ida().ok)
 
 
 def test_accounts_that_may_come_from_some_addresses(server, dovecot):

@@ -1,6 +1,7 @@
 """The section `ldap`, with a real slapd. clients/test_samba.py has Active Directory."""
 import contextlib
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, Iterator, Optional
@@ -320,6 +321,18 @@ def test_securing_voids_the_cached_password_of_every_login_name(new_slapd: NewSl
         assert [site.log_in("joe", "new") for _ in range(2)] == ["OK", "OK"]
         slapd.kill()
         assert [site.log_in("joe", "new"), site.log_in("joe")] == ["OK", UNAVAILABLE]
+
+
+def test_a_password_accepted_after_securing_works_in_an_outage(new_slapd: NewSlapd) -> None:
+    slapd = new_slapd()
+    with LdapSite([slapd.url], **MAPPINGS) as site:
+        assert site.log_in(JOE) == "OK"
+        site.server.admin.checked("POST", "/accounts/%s/secure" % JOE, {})
+        second = int(time.time())
+        wait_until(lambda: time.time() >= second + 1)
+        assert site.log_in("joe") == "OK"
+        slapd.kill()
+        assert site.log_in("joe") == "OK"
 
 
 def test_status_warns_while_all_servers_are_down(new_slapd: NewSlapd) -> None:
