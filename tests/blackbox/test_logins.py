@@ -142,6 +142,7 @@ def test_an_update_lifts_only_the_restrictions_that_its_table_states(admin, serv
     admin.add(name, "pw")
     admin.checked("PUT", "/accounts/%s/access" % name, {"blocked": "Unpaid", "networks": ["::1"]})
     assert restrictions_after("name,password\n%s,new\n") == [["blocked", "networks"]]
+    assert restrictions_after("name,password\n%s,new,allow_nets=::2\n") == [["blocked", "networks"]]
     assert restrictions_after("name,password,active\n%s,new,1\n") == [["networks"]]
     assert restrictions_after("%s:{PLAIN}new\n") == [[]]
 

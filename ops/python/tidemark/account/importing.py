@@ -62,7 +62,7 @@ def preview(line: Line, exists: bool, update: bool) -> str:
         return "existing"
     facts = ["with its present password" if exists and line.is_masked else
              "without a password" if line.hash is None else "with a password",
-             "with its present status" if exists and not line.stated else
+             "with its present status" if exists and "blocked" not in line.stated else
              "active" if line.access.blocked is None else "blocked",
              *("only from " + network for network in line.access.networks),
              *("%s limit %s" % limit for limit in line.quota.limits.items())]

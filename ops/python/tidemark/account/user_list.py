@@ -222,11 +222,12 @@ def is_stray(fields: Fields, has_addresses: bool) -> bool:
 
 
 def stated_access(fields: Fields, access: Access, has_status: bool) -> tuple[str, ...]:
-    """Dovecot's fields allow whatever they do not restrict. A table that lacks them says nothing
-    about networks, and without a status nothing about blocks."""
-    if fields.row.separator == ":" or access.networks:
+    """A passwd-file allows whatever it does not restrict. A table lifts a block only by a status,
+    and never removes networks."""
+    if fields.row.separator == ":":
         return Access._fields
-    return ("blocked",) if has_status or access.blocked is not None else ()
+    return (("blocked",) * (has_status or access.blocked is not None)
+            + ("networks",) * bool(access.networks))
 
 
 def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool | None) -> Line:
