@@ -13,6 +13,13 @@ guid guid_draw_random(void);
 /* Returns 48 bits of milliseconds, followed by 80 random bits. */
 guid guid_draw_ordered(void);
 
+/* Finds the first id of a set after `after`. Returns ERR_NOT_FOUND if there is none. */
+typedef int guid_successor(void *data, guid after, guid *ret);
+/* Draws an id after which the set yields a random sample. Half of the draws go to each kind of id,
+ * if the set has both. An ordered id is drawn by its time, not by its rank. Returns the errors of
+ * `next`, apart from ERR_NOT_FOUND. */
+int guid_draw_sample_start(guid_successor *next, void *data, guid *ret);
+
 /* Returns 64 bits that are random for both kinds of id. */
 uint64_t guid_fold(const uint8_t id[static sizeof(guid)]);
 

@@ -2,6 +2,7 @@
  * sample of packed chunks (CP8). A read-only node does it too, but records no loss. */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/guid.h"
 #include "storage/base/logfmt.h"
 #include "storage/packer/pack_private.h"
 
@@ -232,10 +233,34 @@ static int compare(struct pack_job *j, struct pack_listings *listings, GArray *s
 /* ---- the sample ---- */
 
 struct sample_walk {
+	struct store_snapshot *snapshot;
+	partition_id partition;
+	struct arena arena;
+	guid *successor; /* is set to the first row's body, and then to NULL */
 	GArray *samples;
 	unsigned remaining;
 	uint32_t random;
 };
+
+static int take_successor(void *data, guid body, const Tm__ColdRow *row)
+{
+	struct sample_walk *w = data;
+
+	(void)row;
+	*w->successor = body;
+	w->successor = NULL;
+	return 1;
+}
+
+static int find_successor(void *data, guid after, guid *ret)
+{
+	struct sample_walk *w = data;
+
+	w->successor = ret;
+	int rc = store_colds(w->snapshot, w->partition, &after, &w->arena, take_successor, w);
+
+	return rc < 0 ? rc : w->successor == NULL ? OK : ERR_NOT_FOUND;
+}
 
 static int add_sample(void *data, guid body, const Tm__ColdRow *row)
 {
@@ -246,24 +271,24 @@ static int add_sample(void *data, guid body, const Tm__ColdRow *row)
 	return --w->remaining == 0;
 }
 
-/* Body ids are random, so the rows after a random id are a random sample. */
 static int choose_samples(struct pack_job *j, GArray *samples)
 {
-	pack_id random = pack_id_generate();
-	struct sample_walk w = { samples, SAMPLE_CHUNKS, be32_get(random.b + 12) };
-	struct store_snapshot *s = NULL;
-	struct arena a;
+	struct sample_walk w = { .partition = j->o.partition,
+				 .samples = samples,
+				 .remaining = SAMPLE_CHUNKS,
+				 .random = be32_get(guid_draw_random().b) };
 	guid start;
-	int rc = store_snapshot_open(j->o.store, &s);
+	int rc = store_snapshot_open(j->o.store, &w.snapshot);
 
-	arena_init(&a);
-	memcpy(start.b, random.b, sizeof(start.b));
+	arena_init(&w.arena);
 	if (rc == OK)
-		rc = store_colds(s, j->o.partition, &start, &a, add_sample, &w);
+		rc = guid_draw_sample_start(find_successor, &w, &start);
+	if (rc == OK)
+		rc = store_colds(w.snapshot, w.partition, &start, &w.arena, add_sample, &w);
 	if (rc == OK && w.remaining > 0)
-		rc = store_colds(s, j->o.partition, NULL, &a, add_sample, &w);
-	arena_wipe(&a);
-	store_snapshot_close(&s);
+		rc = store_colds(w.snapshot, w.partition, NULL, &w.arena, add_sample, &w);
+	arena_wipe(&w.arena);
+	store_snapshot_close(&w.snapshot);
 	return rc < 0 ? pack_fail(j, rc, "cannot read the locations (%s)", err_name(rc)) : OK;
 }
 

@@ -76,7 +76,8 @@ void row_sink_discard(struct row_sink *k);
 void row_sink_free(struct row_sink *k); /* leaves {0} */
 
 /* How far a stream is whose newest row has this key (from its table on), in percent, about: most of
- * a partition is bodies, and their guids are random, so a guid says how many came before. */
+ * a partition is bodies, and a random guid says how many came before. Ordered ones (guid.h) all
+ * give the lowest value of their table. */
 unsigned row_key_percent(struct span key);
 
 #endif

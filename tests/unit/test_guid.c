@@ -1,7 +1,9 @@
 /* test_guid.c: the ids of bodies follow the clock, and still give distinct threads and hashes. */
 #include "tests/unit/await.h"
 
+#include "storage/base/bytes.h"
 #include "storage/base/clock.h"
+#include "storage/base/err.h"
 #include "storage/base/guid.h"
 #include "storage/base/hash_key.h"
 
@@ -43,6 +45,61 @@ START_TEST(ids_of_one_moment_differ_in_their_folded_bits)
 }
 END_TEST
 
+enum { SET_IDS = 20, SAMPLES = 4000 };
+
+struct id_set {
+	guid ids[2 * SET_IDS];
+	size_t count;
+	bool is_sampled[2 * SET_IDS];
+};
+
+/* Returns the index of the smallest id after `after`, or `count`. */
+static size_t index_after(const struct id_set *set, guid after)
+{
+	size_t best = set->count;
+
+	for (size_t i = 0; i < set->count; i++)
+		if (memcmp(&set->ids[i], &after, sizeof(guid)) > 0 &&
+		    (best == set->count || memcmp(&set->ids[i], &set->ids[best], sizeof(guid)) < 0))
+			best = i;
+	return best;
+}
+
+static int next_in_set(void *data, guid after, guid *ret)
+{
+	const struct id_set *set = data;
+	const size_t at = index_after(set, after);
+
+	if (at == set->count)
+		return ERR_NOT_FOUND;
+	*ret = set->ids[at];
+	return OK;
+}
+
+/* Bit 0 of _i adds ordered ids, of consecutive milliseconds, and bit 1 adds scattered ones. */
+START_TEST(samples_reach_every_id_of_both_kinds)
+{
+	const uint64_t first_ms = clock_real_us() / US_PER_MS - (uint64_t)IDS * IDS;
+	struct id_set set = { 0 };
+
+	for (unsigned i = 0; i < SET_IDS; i++) {
+		if ((_i & 1) != 0)
+			be64_put(set.ids[set.count++].b, ((first_ms + i) << 16) + 1);
+		if ((_i & 2) != 0)
+			be64_put(set.ids[set.count++].b, UINT64_MAX / SET_IDS * (i + 1));
+	}
+	for (unsigned i = 0; i < SAMPLES; i++) {
+		guid start;
+
+		ck_assert_int_eq(guid_draw_sample_start(next_in_set, &set, &start), OK);
+		if (index_after(&set, start) < set.count)
+			set.is_sampled[index_after(&set, start)] = true;
+	}
+	for (size_t i = 0; i < set.count; i++)
+		ck_assert_msg(set.is_sampled[i], "id %zu was never sampled", i);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("guid");
@@ -50,6 +107,7 @@ int main(void)
 
 	tcase_add_test(t, later_ids_sort_after_earlier_ones);
 	tcase_add_test(t, ids_of_one_moment_differ_in_their_folded_bits);
+	tcase_add_loop_test(t, samples_reach_every_id_of_both_kinds, 0, 4);
 	suite_add_tcase(s, t);
 
 	SRunner *r = srunner_create(s);
