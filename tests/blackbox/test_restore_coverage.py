@@ -1,4 +1,4 @@
-"""Which backups a full restore needs. The runs here contain only the list of nodes."""
+"""Which backups a full restore needs. Most runs here contain only the list of nodes."""
 import os
 import tempfile
 from pathlib import Path
@@ -6,6 +6,7 @@ from typing import Union
 
 import pytest
 
+from lib.backups import Place, next_second, share_of
 from tidemark.backup.audit import Audit, save_audit
 from tidemark.backup.coverage import save_lacking
 from tidemark.backup.everything import Merging, parts_at
@@ -80,3 +81,23 @@ def test_the_list_of_partitions_follows_its_run(tmp_path: Path) -> None:
     assert share.remove_before(NOW - 2 * HOUR) == 1
     assert os.listdir(share.lacking) == os.listdir(share.runs)
     assert "partitions (2)" in problems_in(vault)[0]
+
+
+@pytest.mark.tidemark_only
+def test_a_time_between_backups_needs_a_current_replica_in_both(tmp_path: Path) -> None:
+    place = Place(extra="partitions: 1\n")
+    try:
+        place.ops("backup")
+        moment = next_second()
+        place.ops("backup")
+        said, _ = place.ops("restore", "--to", tmp_path / "whole", "--at", moment)
+        assert "no current replica" not in said and "for some accounts" not in said
+        share = share_of(place)
+        save_lacking(share, share.whole_times()[-1], [0])
+        said, _ = place.ops("restore", "--to", tmp_path / "early", "--at", moment)
+        assert "1 of 1 partitions (0) may lack changes" in said and "for some accounts" in said
+        said, _ = place.ops("restore", "joe", "--at", moment)
+        assert "no current replica of this account at its next backup" in said
+    finally:
+        place.server.stop()
+        place.server.remove()

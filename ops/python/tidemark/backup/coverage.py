@@ -12,6 +12,7 @@ from contextlib import suppress
 
 from tidemark.backup.audit import outdated_partitions
 from tidemark.backup.positions import Runs
+from tidemark.backup.unpack import Wanted, later_changes
 from tidemark.backup.vault import Run, Share, write_text
 from tidemark.backup.words import DAY_SECONDS
 from tidemark.messages import Trouble
@@ -48,6 +49,17 @@ def covered_by(share: Share, at: int, wanted: set[int]) -> set[int]:
     if lacking is None:
         return set()
     return wanted - lacking - {item["partition"] for item in outdated_partitions(share, at)}
+
+
+def lost_after_run(wanted: Wanted) -> set[int]:
+    """Returns the partitions whose changes may end before the wanted moment, because the node no
+    longer had a current replica at the next run, which supplies the changes."""
+    share, run = wanted.share, wanted.run
+    later = later_changes(share, run) if wanted.moment > run.time else None
+    if later is None:
+        return set()
+    held = covered_by(share, run.time, set(range(run.partitions)))
+    return held - covered_by(share, later.time, held)
 
 
 def substitutes_for(newest: Run, runs: Runs) -> Runs:

@@ -22,7 +22,8 @@ from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
-from tidemark.backup.coverage import SUBSTITUTE_SECONDS, covered_by, lacking_in, substitutes_for
+from tidemark.backup.coverage import (SUBSTITUTE_SECONDS, covered_by, lacking_in, lost_after_run,
+                                      substitutes_for)
 from tidemark.backup.positions import may_have_been_cut_off
 from tidemark.backup.private_server import configured, die_with_parent, offline
 from tidemark.backup.saved import settings_in
@@ -192,7 +193,8 @@ def parts_at(vaults: Vaults, moment: float, cluster: str) -> list[Part]:
                    part.run.cluster[:8]))
     parts = [part for part in parts if part.run.cluster == chosen.cluster]
     runs = [(part.run.time, part.share) for part in parts]
-    if chosen.missing or may_have_been_cut_off(Wanted(parts[0].share, chosen, moment), runs[1:]):
+    first = Wanted(parts[0].share, chosen, moment)
+    if chosen.missing or lost_after_run(first) or may_have_been_cut_off(first, runs[1:]):
         return parts + [Part(share, share.run(at), is_substitute=True)
                         for at, share in substitutes_for(chosen, runs)]
     return parts[:1]
@@ -267,6 +269,21 @@ class Merging:
             said = p.stderr.read().strip()
         if p.returncode != 0:
             raise Trouble(said or "merging the backups failed with exit code %d" % p.returncode)
+
+    def warn_of_early_ends(self, parts: list[Part]) -> None:
+        """Also counts the time of the run for the partitions that no node is known to have kept."""
+        good = [part for part in parts if part not in self.damaged and not part.is_substitute]
+        lost = [lost_after_run(Wanted(part.share, part.run, self.moment)) for part in good]
+        doubtful: set[int] = set().union(*lost)
+        for part, own in zip(good, lost):
+            doubtful -= covered_by(part.share, part.run.time, doubtful - own)
+        if doubtful:
+            self.reached.append(min(part.run.time for part, own in zip(good, lost)
+                                    if own & doubtful))
+            say("warning: accounts in %d of %d partitions (%s) may lack changes after %s, because "
+                "their node had no current replica at its next backup"
+                % (len(doubtful), parts[0].run.partitions, partitions_text(doubtful),
+                   time_text(self.reached[-1])))
 
     def problems(self, parts: list[Part]) -> list[str]:
         """What did not come."""
@@ -360,6 +377,7 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         owner, size = owner_of(), size_of(work)
         give(work, owner)
         os.chown(path, *owner)
+    merging.warn_of_early_ends(parts)
     reached, problems = merging.reached, merging.problems(parts) + unreadable
     say("%s now contains the data as of %s%s. Its size is %s. You can start a server with this "
         "data directory"

@@ -14,7 +14,7 @@ from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.cold_faults import PackLosses, find_pack_losses
 from tidemark.backup.commands import guarded, tell
-from tidemark.backup.coverage import listed_as_lacking, substitutes_for
+from tidemark.backup.coverage import listed_as_lacking, lost_after_run, substitutes_for
 from tidemark.backup.deleted_mail import restore_deleted_mail
 from tidemark.backup.everything import restore_all, warn_of_securing
 from tidemark.backup.healing import Healing, find_unreadable
@@ -163,6 +163,7 @@ class Restoring:
         later state. Unless `is_whole`, it reads only the partition of a single account."""
         run = share.run(at)
         behind, postponed = partitions_behind(Wanted(share, run, self.moment), others), []
+        lost = lost_after_run(Wanted(share, run, self.moment))
         is_one = len(wanted) == 1 and not has_two_spellings(wanted[0]) and not is_whole
         one = self.here.admin.partition(wanted[0], run.partitions) if is_one else None
         with past(self.options.program, Wanted(share, run, self.moment, one),
@@ -188,6 +189,10 @@ class Restoring:
                 if earlier.id is not None and earlier.id[0] in listed_as_lacking(share, at):
                     say("%s: warning: node %d had no current replica of this account at %s, so its "
                         "latest changes may be missing" % (name, run.node, time_text(at)))
+                if earlier.id is not None and earlier.id[0] in lost:
+                    say("%s: warning: node %d had no current replica of this account at its next "
+                        "backup, so changes after %s may be missing"
+                        % (name, run.node, time_text(at)))
                 self.warn_if_earlier(earlier, current, name)
                 self.warn_if_recreated(earlier, name)
                 then, now = there.account(called[name]), self.here.account(name)
