@@ -6,13 +6,13 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
+#include "storage/base/random.h"
 #include "storage/base/thread.h"
 
 #include <assert.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 #include <poll.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -148,8 +148,7 @@ const char *empty_peer_query(const struct node_cluster_options *o, const char *p
 
 	if (fd < 0)
 		return "is not reachable";
-	if (getrandom(nonce, sizeof(nonce), 0) != sizeof(nonce))
-		abort();
+	random_fill(nonce, sizeof(nonce));
 	bool has_answered = send(fd, nonce, sizeof(nonce), MSG_NOSIGNAL) == sizeof(nonce) &&
 			    receive_within(fd, &r, sizeof(r), RESPONSE_MILLISECONDS);
 

@@ -11,12 +11,12 @@
 #include "storage/base/err.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/base/random.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 enum {
 	ENDPOINT_TOLD_BYTES = 64,
@@ -77,8 +77,7 @@ uint64_t etcd_backoff_ms(unsigned failures)
 	assert(failures > 0);
 	for (unsigned i = 1; i < failures && ms < ETCD_REPEAT_MAX_MILLISECONDS; i++)
 		ms *= 2;
-	if (getrandom(&random, sizeof(random), 0) != sizeof(random))
-		abort();
+	random_fill(&random, sizeof(random));
 	return ms * 3 / 4 + random % (ms / 2);
 }
 

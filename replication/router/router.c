@@ -14,11 +14,10 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
+#include "storage/base/random.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 char *router_system_account(const struct router *r, unsigned partition, const char *identifier)
 {
@@ -321,9 +320,7 @@ struct router *router_new(struct node *n, struct loop *l, void *front)
 	router_outages_init(r);
 	if (n->options.cluster == NULL)
 		lead_all(r);
-	while (getrandom(&r->last_request, sizeof(r->last_request), 0) !=
-	       (ssize_t)sizeof(r->last_request))
-		;
+	random_fill(&r->last_request, sizeof(r->last_request));
 	r->header_seed = r->last_request;
 	r->last_request >>= 1; /* far from its end */
 	r->upload_window = UPLOAD_WINDOW_CHUNKS;

@@ -3,22 +3,16 @@
 #include "storage/base/aes_gcm.h"
 #include "storage/base/decode.h"
 #include "storage/base/encode.h"
+#include "storage/base/random.h"
 
 #include <assert.h>
 #include <stdlib.h>
-#include <sys/random.h>
-
-static void draw_bytes(void *to, size_t bytes)
-{
-	if (getrandom(to, bytes, 0) != (ssize_t)bytes)
-		abort();
-}
 
 struct standby_key standby_key_draw(void)
 {
 	struct standby_key key;
 
-	draw_bytes(key.b, sizeof(key.b));
+	random_fill(key.b, sizeof(key.b));
 	return key;
 }
 
@@ -45,7 +39,7 @@ void standby_seal(const struct standby_key *key, const ProtobufCMessage *m, stru
 {
 	uint8_t nonce[GCM_NONCE_BYTES], tag[GCM_TAG_BYTES] = { 0 };
 
-	draw_bytes(nonce, sizeof(nonce));
+	random_fill(nonce, sizeof(nonce));
 	buf_reset(ret);
 	buf_put(ret, nonce, sizeof(nonce));
 	encode_buf(ret, m);

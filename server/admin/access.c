@@ -11,12 +11,12 @@
 #include "storage/base/file.h"
 #include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/random.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -34,10 +34,10 @@ int admin_make_token(const char *file)
 
 	if (access(file, F_OK) == 0)
 		return OK;
-	bool drawn = getrandom(random, sizeof(random), 0) == (ssize_t)sizeof(random);
+	random_fill(random, sizeof(random));
 	hex_write(line, random, sizeof(random));
 	line[sizeof(line) - 2] = '\n';
-	int rc = drawn ? file_replace(file, line, sizeof(line) - 1) : ERR_IO;
+	int rc = file_replace(file, line, sizeof(line) - 1);
 	OPENSSL_cleanse(random, sizeof(random));
 	OPENSSL_cleanse(line, sizeof(line));
 	return rc;

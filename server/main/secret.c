@@ -2,11 +2,11 @@
 
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/random.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 enum { SECRET_BYTES = 32 };
@@ -20,8 +20,7 @@ static int path_of(const char *dir, char ret[static PATH_MAX])
 
 static int make(const char *dir, uint8_t ret[32])
 {
-	if (getrandom(ret, SECRET_BYTES, 0) != SECRET_BYTES)
-		return ERR_IO;
+	random_fill(ret, SECRET_BYTES);
 	return secret_keep(dir, ret);
 }
 

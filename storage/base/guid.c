@@ -3,9 +3,7 @@
 #include "storage/base/bytes.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
-
-#include <stdlib.h>
-#include <sys/random.h>
+#include "storage/base/random.h"
 
 enum { TIME_SHIFT = 16, US_PER_MS = 1000 };
 
@@ -16,8 +14,7 @@ guid guid_draw_random(void)
 {
 	guid g;
 
-	if (getrandom(g.b, sizeof(g.b), 0) != (ssize_t)sizeof(g.b))
-		abort();
+	random_fill(g.b, sizeof(g.b));
 	return g;
 }
 

@@ -1,7 +1,8 @@
 #include "storage/base/ids.h"
 
+#include "storage/base/random.h"
+
 #include <string.h>
-#include <sys/random.h>
 #include <xxhash.h>
 
 mailbox_id account_all_as_watched(const char *name)
@@ -13,7 +14,6 @@ client_id client_id_draw(void)
 {
 	client_id id;
 
-	while (getrandom(id.b, sizeof(id.b), 0) != (ssize_t)sizeof(id.b))
-		;
+	random_fill(id.b, sizeof(id.b));
 	return id;
 }

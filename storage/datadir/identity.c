@@ -13,6 +13,7 @@
 #include "storage/base/features.h"
 #include "storage/base/file.h"
 #include "storage/base/hex.h"
+#include "storage/base/random.h"
 #include "storage/datadir/identity_locks.h"
 
 #include <assert.h>
@@ -23,7 +24,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -38,19 +38,13 @@ enum {
 static pthread_mutex_t file_lock = PTHREAD_MUTEX_INITIALIZER;
 static unsigned raised_protocol; /* the highest one that this process has written */
 
-static void random_fill(uint8_t out[static RANDOM_BYTES])
-{
-	if (getrandom(out, RANDOM_BYTES, 0) != RANDOM_BYTES)
-		abort();
-}
-
 /* RFC 4122, version 4. */
 static void uuid_draw(char out[static 37])
 {
 	uint8_t r[RANDOM_BYTES];
 	char hex[33];
 
-	random_fill(r);
+	random_fill(r, sizeof(r));
 	r[6] = (uint8_t)((r[6] & 0x0f) | 0x40);
 	r[8] = (uint8_t)((r[8] & 0x3f) | 0x80);
 	hex_write(hex, r, sizeof(r));
@@ -161,7 +155,7 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
 		buf_printf(why, "%s: %s", path, why_not(rc));
 		return rc;
 	}
-	random_fill(boot);
+	random_fill(boot, sizeof(boot));
 	hex_write(id.boot, boot, sizeof(boot));
 	*ret = id;
 	return OK;
