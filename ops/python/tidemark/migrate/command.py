@@ -222,8 +222,9 @@ class Importing:
     def make_accounts(self, accounts: list[Account]) -> None:
         """With passwords that nobody knows, until the operator sets others."""
         missing = self.missing_accounts(accounts)
+        new_names = {account.name for account in missing}
         for account in accounts:
-            if account.is_disabled and account not in missing:
+            if account.is_disabled and account.name not in new_names:
                 say("warning: %s is disabled in the list, but the import does not block existing "
                     "accounts; use tidemark account block" % account.name)
         for account in missing:
