@@ -78,11 +78,17 @@ else()
 	add_compile_definitions(TIDEMARK_HOOKS=0)
 endif()
 # About 200 programs are linked for the tests. mold takes the least time, and Ninja already keeps
-# all cores busy. mold 1.10 lets RELRO begin at .tbss, a few bytes before the segment. If the
-# segment begins a page, RELRO includes an unmapped page and the program cannot be loaded.
+# all cores busy.
 find_program(MOLD ld.mold)
 if(MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug)
-	add_link_options(-fuse-ld=mold -Wl,--no-threads,-z,norelro)
+	add_link_options(-fuse-ld=mold -Wl,--no-threads)
+	# mold 1.10 lets RELRO begin at .tbss, a few bytes before the segment. If the segment begins a
+	# page, RELRO includes an unmapped page and the program cannot be loaded. mold 2.37 must keep
+	# RELRO, because the Sieve worker crashes without it.
+	execute_process(COMMAND ${MOLD} --version OUTPUT_VARIABLE MOLD_VERSION)
+	if(MOLD_VERSION MATCHES "^mold 1\\.")
+		add_link_options(-Wl,-z,norelro)
+	endif()
 endif()
 # Functions and lines are named everywhere; variables, which take a fifth of the time to compile, are
 # for debuggers, which have the debug build.
