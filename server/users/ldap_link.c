@@ -214,7 +214,8 @@ static int secure_link(struct ldap_link *l, bool is_implicit)
 	if (!is_implicit && !l->options->starttls)
 		return LDAP_SUCCESS;
 	if (!configure_tls(l->handle, l->options->ca))
-		return fail_to_connect(l, "the CA certificates cannot be loaded");
+		return fail_to_connect(l, "the CA certificates cannot be loaded; check ldap.ca, or "
+					  "install the package ca-certificates");
 	int rc =
 		is_implicit ? ldap_install_tls(l->handle) : ldap_start_tls_s(l->handle, NULL, NULL);
 

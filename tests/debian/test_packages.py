@@ -66,6 +66,7 @@ def test_a_mail_server_on_each_release_and_data_in_both_directions(boot):
     systems = boot(*trees.RELEASES)
     for number, release in enumerate(trees.RELEASES, 1):
         install(systems, number, release)
+        systems.sh(number, "test -s /etc/ssl/certs/ca-certificates.crt")  # for outgoing TLS
         systems.sh(number, "tidemark node init --domain example.org; " + SIEVE)
     systems.sh(1, "tidemark account add joe <<<plum-tree-42x")
     deliver(systems, 1)
