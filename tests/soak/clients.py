@@ -18,8 +18,8 @@ from sessions import find_uid
 from sites import COLLECT_SECONDS
 from tally import Wrong, require
 
-ADDING = {"imap-append": 6, "lmtp-deliver": 5, "lmtp-filtered": 2, "lmtp-two-recipients": 1,
-          "jmap-import": 2, "imap-copy": 1, "imap-idle": 1}
+ADDING = {"imap-append": 6, "lmtp-deliver": 3, "lmtp-retry": 3, "lmtp-filtered": 2,
+          "lmtp-two-recipients": 1, "jmap-import": 2, "imap-copy": 1, "imap-idle": 1}
 REMOVING = {"imap-expunge": 4, "jmap-destroy": 2, "pop3-delete": 2}
 OTHERS = {"imap-fetch": 4, "imap-store": 3, "imap-move": 2, "imap-move-to-shared": 2,
           "imap-recover": 1, "jmap-download": 2, "jmap-update": 2, "pop3-retrieve": 1,
@@ -67,9 +67,7 @@ class Client(threading.Thread):
     def request(self, name):
         if self.node is None or self.user.signed_out > self.connected or \
                 self.rng.random() < NODE_CHANGES:
-            self.disconnect()
-            self.connected = time.monotonic()
-            self.node = self.rng.choice(self.site.nodes())
+            self.change_node()
         begun = time.monotonic()
         with self.tally.checking("client " + name):
             try:
@@ -89,6 +87,11 @@ class Client(threading.Thread):
     def is_justified(self, begun):
         return self.faults.has_hit(self.node.id, self.connected) or \
             self.faults.between(begun - STORE_RECOVERS_SECONDS) & set(FAMILIES["store"])
+
+    def change_node(self):
+        self.disconnect()
+        self.connected = time.monotonic()
+        self.node = self.rng.choice(self.site.nodes())
 
     def disconnect(self):
         for session in filter(None, (self.imap_session, self.jmap_session)):
@@ -245,6 +248,24 @@ class Client(threading.Thread):
     def lmtp_deliver(self):
         address = self.rng.choice([self.user.name, self.user.alias])
         self.deliver("ann@example.net", {address: [Place(self.user, "INBOX", NO_FLAGS)]})
+
+    def lmtp_retry(self):
+        """Postfix delivers again, to any node, whatever has become of the first attempt."""
+        def attempt():
+            with sessions.lmtp(self.node) as c:
+                c.okay("XFORWARD IDENT=" + message.token)
+                accepted, replies = c.deliver([self.user.name], data, "ann@example.net")
+                assert [reply.code for reply in replies] == [250], (accepted, replies)
+        message, data, kind = self.new_message()
+        with self.model.changing(message, "LMTP twice", add=[Place(self.user, "INBOX", NO_FLAGS)]):
+            try:
+                attempt()
+            except Exception as e:
+                if not sessions.is_temporary(e):
+                    raise
+            self.change_node()
+            attempt()
+        self.tally.count(kind)
 
     def lmtp_filtered(self):
         self.deliver("list@example.net", {self.user.name: [
