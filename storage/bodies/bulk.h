@@ -198,8 +198,9 @@ int bulk_link(struct bulk *b, const char *to);
 uint64_t bulk_now(struct bulk *b);
 /* Returns true while a reader that began before that moment is still there. */
 bool bulk_has_reader_before(struct bulk *b, uint64_t since);
-/* Removes a settled file that neither a row nor a reader needs (BU2). */
-void bulk_remove(struct bulk *b, uint32_t file);
+/* Removes a settled file that neither a row nor a reader needs (BU2). After an error, the next
+ * listing finds it again. */
+int bulk_remove(struct bulk *b, uint32_t file);
 /* Works like bulk_remove(), but keeps the bytes at the given places: the file is replaced by one
  * that has holes everywhere else. */
 int bulk_trim(struct bulk *b, uint32_t file, const struct bulk_place *kept, size_t count);

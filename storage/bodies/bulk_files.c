@@ -2,6 +2,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/logfmt.h"
 #include "storage/bodies/bulk_private.h"
 
 #include <assert.h>
@@ -87,7 +88,7 @@ void bulk_end_compressed(struct bulk *b, uint32_t file)
 void bulk_discard_compressed(struct bulk *b, uint32_t file)
 {
 	bulk_end_compressed(b, file);
-	bulk_remove(b, file);
+	(void)bulk_remove(b, file);
 }
 
 /* ---- links ---- */
@@ -160,11 +161,12 @@ static int file_remove(const char *path)
 	struct stat st;
 
 	if (stat(path, &st) == 0 && st.st_nlink == 1 && truncate(path, 0) < 0)
-		return -1;
-	return unlink(path);
+		log_warn("cannot truncate a file before its removal", LOG_STR("path", path),
+			 LOG_ERR(file_error()));
+	return unlink(path) == 0 || errno == ENOENT ? OK : file_error();
 }
 
-void bulk_remove(struct bulk *b, uint32_t file)
+int bulk_remove(struct bulk *b, uint32_t file)
 {
 	char path[PATH_MAX];
 
@@ -174,10 +176,12 @@ void bulk_remove(struct bulk *b, uint32_t file)
 	bulk_unlist_file(b, file);
 	pthread_mutex_unlock(&b->lock);
 	(void)unlink(trimmed_path(path, b, file)); /* a crash may have left it */
-	/* If it cannot be removed, the next listing finds it. */
-	if (file_remove(bulk_path(path, b->dir, file)) == 0)
+	int rc = file_remove(bulk_path(path, b->dir, file));
+
+	if (rc == OK)
 		CRASH_POINT("bulk.removed");
 	pthread_mutex_unlock(&b->directory_lock);
+	return rc;
 }
 
 /* Copies a place page by page, so that a bad sector costs no more than its own bytes. */

@@ -50,6 +50,7 @@ struct bulk_sweep {
 	/* Shared. */
 	_Atomic bool is_requested, has_new_places, hurries, expects_deletions, lacks_room;
 	_Atomic uint64_t deleted; /* since the last pass began: chunks, about */
+	_Atomic uint64_t noted_copy;
 
 	pthread_mutex_t lock; /* protects the rest */
 	uint32_t epoch;       /* of state/, to which `files` applies */
@@ -57,6 +58,8 @@ struct bulk_sweep {
 	bool is_due;          /* the next step begins a pass */
 	bool must_retry;      /* the last pass has left work undone */
 	bool empties_landing;
+	uint64_t copy;         /* see bulk_sweep_note_copy() */
+	uint64_t pinned_bytes; /* of the files that were removed while it has existed */
 
 	/* The last files that the current erasure covers; 0: none. */
 	uint32_t last_erased_landing, last_erased_compressed;
@@ -455,11 +458,14 @@ static bool is_empty(const struct counted *c)
 	       c->error == OK && c->empty_since == 0;
 }
 
-/* Others need space too, and earlier moves have freed nothing while their files have readers. */
+/* Others need space too, and earlier moves have freed nothing while their files have readers or
+ * are in a backup's copy. */
 static uint64_t room_for_moves(const struct bulk_sweep *s)
 {
-	uint64_t room = bulk_free_bytes(s->k->bulk) / 2;
+	uint64_t test_bytes = TEST_BOUND("TIDEMARK_BULK_MOVE_BYTES", 0);
+	uint64_t room = test_bytes > 0 ? test_bytes : bulk_free_bytes(s->k->bulk) / 2;
 
+	room -= MIN(room, s->pinned_bytes);
 	for (size_t i = 0; i < s->count; i++)
 		if (s->files[i].empty_since != 0)
 			room -= MIN(room, s->files[i].use.file.bytes);
@@ -545,6 +551,17 @@ static void trim(struct bulk_sweep *s, struct counted *c)
 	c->is_erased = true;
 }
 
+/* Returns false if the file is still there. */
+static bool remove_file(struct bulk_sweep *s, struct counted *c)
+{
+	c->error = bulk_remove(s->k->bulk, c->use.file.number);
+	c->empty_since = 0;
+	s->must_retry = s->must_retry || c->error < 0;
+	if (c->error == OK && s->copy != 0)
+		s->pinned_bytes += c->use.file.bytes;
+	return c->error == OK;
+}
+
 /* A rebuild is a reader until it has replaced state/, so the epoch is checked after the readers. */
 static bool may_be_removed(struct bulk_sweep *s, struct counted *c)
 {
@@ -564,12 +581,10 @@ static void remove_empty(struct bulk_sweep *s)
 		bool is_free = may_be_removed(s, c);
 
 		assert(!is_free || c->is_counted); /* BI3 */
-		if (is_free && c->kept.bytes == 0) {
-			bulk_remove(s->k->bulk, c->use.file.number);
-			continue;
-		}
-		if (is_free)
+		if (is_free && c->kept.bytes > 0)
 			trim(s, c);
+		else if (is_free && remove_file(s, c))
+			continue;
 		s->files[left++] = *c;
 	}
 	s->count = left;
@@ -603,12 +618,24 @@ static bool is_pass_due(struct bulk_sweep *s)
 		 (is_indexed(s) && atomic_load(&s->has_new_places))));
 }
 
+static void follow_copy(struct bulk_sweep *s)
+{
+	uint64_t copy = atomic_load(&s->noted_copy);
+
+	if (copy == s->copy)
+		return;
+	s->is_due = s->is_due || (s->pinned_bytes > 0 && s->must_retry);
+	s->copy = copy;
+	s->pinned_bytes = 0;
+}
+
 static int take_step(struct bulk_sweep *s)
 {
 	struct kv *state = s->k->state;
 
 	s->seen = 0;
 	s->moved = s->verified = 0;
+	follow_copy(s);
 	if (kv_bulk_is_in_doubt(s->k)) {
 		start_over(s);
 		return ERR_CORRUPT;
@@ -651,6 +678,11 @@ int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes)
 	return rc;
 }
 
+void bulk_sweep_note_copy(struct kv *kv, uint64_t copy)
+{
+	atomic_store(&bulk_of(kv)->sweep->noted_copy, copy);
+}
+
 void bulk_sweep_compress(struct kv *kv)
 {
 	struct bulk_sweep *s = bulk_of(kv)->sweep;
@@ -680,7 +712,7 @@ static int erasure_outlook(const struct bulk_sweep *s)
 		else if (!c->use.file.settled)
 			rc = ERR_WOULD_WAIT;
 		else if (!c->moves && !s->is_due)
-			rc = ERR_NO_SPACE;
+			rc = s->pinned_bytes > 0 ? ERR_BUSY : ERR_NO_SPACE;
 		else
 			return 1;
 	}
@@ -704,7 +736,8 @@ static int take_erasure_step(struct bulk_sweep *s, struct bulk_erasure *e)
 {
 	if (!e->is_begun)
 		begin_erasure(s, e);
-	if (!s->passing)
+	/* Another pass would read all places again, and could not end the wait. */
+	if (!s->passing && (erasure_outlook(s) != ERR_BUSY || kv_epoch(s->k->state) != s->epoch))
 		s->is_due = true;
 	int rc = take_step(s);
 

@@ -28,6 +28,9 @@ enum { BULK_SWEEP_PART = 128 };
  * second, or the disk's error, after which another pass begins later. *ret_bytes is the work that
  * it has done, for throttling. */
 int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes);
+/* While a backup's copy links the files, a move frees nothing, so all moves together get only part
+ * of the free space. `copy` is 0 if there is none, and differs for each one. Never blocks. */
+void bulk_sweep_note_copy(struct kv *kv, uint64_t copy);
 /* Makes the next steps empty all settled landing files. bulk_compresses() must be true. */
 void bulk_sweep_compress(struct kv *kv);
 
@@ -44,8 +47,8 @@ struct bulk_erasure {
 
 /* Takes a step toward emptying and removing each file that contains a deleted chunk. Returns 1 if
  * more steps are needed and 0 at the end. After an error the step can be repeated: ERR_WOULD_WAIT
- * means that the log or a mover still needs a file, ERR_BUSY that a reader does, and ERR_CORRUPT
- * that state/ awaits a rebuild. */
+ * means that the log or a mover still needs a file, ERR_BUSY that a reader or a backup does,
+ * and ERR_CORRUPT that state/ awaits a rebuild. */
 int bulk_sweep_erase(struct kv *kv, struct bulk_erasure *e);
 
 /* ---- for kv_bulk.c; these never block ---- */

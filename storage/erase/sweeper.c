@@ -263,6 +263,7 @@ static uint64_t take_steps(void *sweeper)
 	bool is_tick = now_ms >= s->next_tick_ms, is_busy = false;
 	bool has_copy = data_copy_exists(s->o.copy);
 
+	bulk_sweep_note_copy(db->state_kv, has_copy ? data_copy_count(s->o.copy) + 1 : 0);
 	if (is_tick)
 		s->next_tick_ms = now_ms + TICK_MILLISECONDS;
 	bool may_compress = bulk_compresses(db->bulk) && db->bulk_hold == NULL && !has_copy &&

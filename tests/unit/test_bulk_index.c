@@ -6,6 +6,11 @@
 #include "storage/bodies/kv_bulk.h"
 #include "storage/kv/keys.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 /* Each partition gets one compressed file. */
 enum { PARTITIONS = 40, CHUNKS = 50, CHUNK_BYTES = 200, PASS_STEPS = 310, HOUR_STEPS = 3600 };
 /* What listing the files costs, and what reading the places of one file adds. */
@@ -313,6 +318,70 @@ START_TEST(the_changes_of_an_older_program_are_found)
 }
 END_TEST
 
+static int erase_on(struct bulk_erasure *e)
+{
+	int rc;
+
+	while ((rc = bulk_sweep_erase(node.kv, e)) == 1)
+		continue;
+	return rc;
+}
+
+START_TEST(an_erasure_that_waits_for_a_reader_reads_no_places)
+{
+	struct bulk_erasure e = { 0 };
+	struct kv_snapshot *reader = NULL;
+
+	ck_assert_int_eq(kv_snapshot(node.kv, &reader), OK);
+	delete_chunks(node.kv, KV_BODY, 0, 1);
+	ck_assert_int_eq(erase_on(&e), ERR_BUSY);
+	node.rows = 0;
+	ck_assert_int_eq(erase_on(&e), ERR_BUSY);
+	ck_assert_uint_le(node.rows, LISTING_ROWS);
+	kv_release(node.kv, &reader);
+	ck_assert_int_eq(erase_on(&e), OK);
+}
+END_TEST
+
+START_TEST(an_erasure_during_a_backup_takes_free_space_only_once)
+{
+	struct bulk_erasure e = { 0 };
+	uint32_t last = file_of(PARTITIONS - 1);
+	g_autofree char *room = g_strdup_printf("%" PRIu64, bulk_totals(node.bulk).bytes / 4);
+
+	(void)g_setenv("TIDEMARK_BULK_MOVE_BYTES", room, TRUE);
+	for (unsigned i = 0; i < PARTITIONS; i++)
+		delete_chunks(node.kv, KV_BODY, i, 1);
+	bulk_sweep_note_copy(node.kv, 1);
+	ck_assert_int_eq(erase_on(&e), ERR_BUSY);
+	ck_assert_uint_eq(file_of(PARTITIONS - 1), last);
+	bulk_sweep_note_copy(node.kv, 0);
+	ck_assert_int_eq(erase_on(&e), OK);
+	ck_assert_uint_ne(file_of(PARTITIONS - 1), last);
+	g_unsetenv("TIDEMARK_BULK_MOVE_BYTES");
+}
+END_TEST
+
+/* Not even root can unlink a directory. */
+START_TEST(an_erasure_does_not_end_while_a_file_cannot_be_removed)
+{
+	struct bulk_erasure e = { 0 };
+	struct kv_snapshot *reader = NULL;
+	g_autofree char *dir = g_build_filename(node.dir.path, "bulk", NULL);
+	char path[PATH_MAX];
+
+	bulk_path(path, dir, file_of(0));
+	ck_assert_int_eq(kv_snapshot(node.kv, &reader), OK);
+	delete_chunks(node.kv, KV_BODY, 0, 1);
+	ck_assert_int_eq(erase_on(&e), ERR_BUSY);
+	ck_assert(unlink(path) == 0 && mkdir(path, 0700) == 0);
+	kv_release(node.kv, &reader);
+	ck_assert_int_eq(erase_on(&e), ERR_IO);
+	ck_assert_int_eq(rmdir(path), 0);
+	ck_assert_int_eq(erase_on(&e), OK);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("bulk_index");
@@ -326,6 +395,9 @@ int main(void)
 	tcase_add_test(t, a_deleted_generation_leaves_no_rows);
 	tcase_add_test(t, a_backup_reads_the_places_of_new_missing_and_truncated_files);
 	tcase_add_test(t, the_changes_of_an_older_program_are_found);
+	tcase_add_test(t, an_erasure_that_waits_for_a_reader_reads_no_places);
+	tcase_add_test(t, an_erasure_during_a_backup_takes_free_space_only_once);
+	tcase_add_test(t, an_erasure_does_not_end_while_a_file_cannot_be_removed);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 
