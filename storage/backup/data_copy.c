@@ -44,6 +44,7 @@ struct data_copy {
 	enum data_copy_state state;
 	uint64_t count; /* of the copies that were begun */
 	int error;
+	bool is_inherited; /* DIR/copy is still that of the previous process */
 	bool closing;
 	bool has_thread; /* to be joined */
 	pthread_t thread;
@@ -161,6 +162,16 @@ static bool is_used(const struct data_copy *c)
 	return count_users(c) > 0;
 }
 
+/* No copy may be in work or ready. Returns false if one is left. */
+static bool remove_if_unused(const struct data_copy *c)
+{
+	if (!is_used(c)) {
+		(void)file_remove_tree(c->made);
+		(void)file_remove_tree(c->path);
+	}
+	return access(c->made, F_OK) < 0 && access(c->path, F_OK) < 0;
+}
+
 /* Under the lock. Who was killed does not say that he needs it no more, and it keeps the room of
  * all that is deleted meanwhile. */
 static void keep_while_used(struct data_copy *c)
@@ -192,10 +203,7 @@ struct data_copy *data_copy_new(struct db *db, const char *dir)
 	(void)pthread_condattr_destroy(&attr);
 	c->at = mem_zalloc(db->identity.partitions, sizeof(*c->at));
 	hold_again(c);
-	if (!is_used(c)) {
-		(void)file_remove_tree(c->made);
-		(void)file_remove_tree(c->path);
-	}
+	c->is_inherited = !remove_if_unused(c);
 	return c;
 }
 
@@ -464,6 +472,9 @@ bool data_copy_exists(struct data_copy *c)
 {
 	(void)pthread_mutex_lock(&c->lock);
 	bool exists = c->state == DATA_COPY_IN_WORK || c->state == DATA_COPY_READY;
+
+	c->is_inherited = c->is_inherited && !exists && !remove_if_unused(c);
+	exists = exists || c->is_inherited;
 	(void)pthread_mutex_unlock(&c->lock);
 	return exists;
 }
@@ -474,13 +485,8 @@ bool data_copy_are_removed(struct data_copy *c, uint64_t count)
 	(void)pthread_mutex_lock(&c->lock);
 	bool are_removed = c->state == DATA_COPY_READY && c->count > count;
 
-	if (c->state == DATA_COPY_NONE || c->state == DATA_COPY_FAILED) {
-		if (!is_used(c)) {
-			(void)file_remove_tree(c->made);
-			(void)file_remove_tree(c->path);
-		}
-		are_removed = access(c->made, F_OK) < 0 && access(c->path, F_OK) < 0;
-	}
+	if (c->state == DATA_COPY_NONE || c->state == DATA_COPY_FAILED)
+		are_removed = remove_if_unused(c);
 	(void)pthread_mutex_unlock(&c->lock);
 	return are_removed;
 }

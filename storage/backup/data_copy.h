@@ -48,7 +48,8 @@ bool data_copy_was_incomplete(const struct data_copy *c);
 /* Remove it. ERR_BUSY: it is in work. */
 int data_copy_end(struct data_copy *c);
 
-/* Returns whether a copy is being made or is ready. */
+/* Returns whether a copy is being made, is ready, or is from before the start and still in use. It
+ * removes the last kind once its backup has ended. */
 bool data_copy_exists(struct data_copy *c);
 /* Returns how many copies were begun since the start. */
 uint64_t data_copy_count(struct data_copy *c);

@@ -1053,6 +1053,7 @@ def test_the_lock_of_a_backup_outlasts_the_file_that_it_is_on(place):
         assert os.path.exists(snapshot)
         with pytest.raises(Trouble, match="has restarted"):
             wait_for_copy(SimpleNamespace(ask=server.admin.checked))
+    wait_until(lambda: not os.path.exists(snapshot))
     place.ops("backup")
 
 
