@@ -74,7 +74,6 @@ static bool review_hold(struct log *l, struct log_cost bounds)
 	    cost.row_bytes <= bounds.row_bytes && cost.entries <= bounds.entries)
 		return false;
 	log_hold_release_at(l->hold, from);
-	log_resume_truncations(l);
 	return true;
 }
 
@@ -149,5 +148,9 @@ bool log_budget_review(struct log *l, struct log_cost bounds)
 		atomic_store_explicit(&l->excess[p.v], excess, memory_order_relaxed);
 	}
 	atomic_store(&l->disk_bytes, cost.disk_bytes);
-	return review_hold(l, bounds);
+	bool is_exceeded = review_hold(l, bounds);
+
+	if (log_hold_take_end(l->hold, l->room))
+		log_resume_truncations(l);
+	return is_exceeded;
 }

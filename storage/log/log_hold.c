@@ -12,6 +12,7 @@ struct log_hold {
 
 	pthread_mutex_t lock; /* of: */
 	bool holds;
+	bool has_delayed; /* a truncation */
 	struct log_pos *from;
 	uint64_t until_ms;
 };
@@ -83,8 +84,20 @@ struct log_pos log_hold_limit(struct log_hold *h, partition_id p, struct log_pos
 			      const struct room *r)
 {
 	(void)pthread_mutex_lock(&h->lock);
-	if (still_holds(h, r) && h->from[p.v].seq.v < to.seq.v)
+	if (still_holds(h, r) && h->from[p.v].seq.v < to.seq.v) {
 		to = h->from[p.v];
+		h->has_delayed = true;
+	}
 	(void)pthread_mutex_unlock(&h->lock);
 	return to;
+}
+
+bool log_hold_take_end(struct log_hold *h, const struct room *r)
+{
+	(void)pthread_mutex_lock(&h->lock);
+	bool has_ended = h->has_delayed && !still_holds(h, r);
+
+	h->has_delayed = h->has_delayed && !has_ended;
+	(void)pthread_mutex_unlock(&h->lock);
+	return has_ended;
 }

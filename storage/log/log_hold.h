@@ -36,5 +36,8 @@ void log_hold_release_at(struct log_hold *h, const struct log_pos *from);
 /* How far it may be truncated instead of `to`. */
 struct log_pos log_hold_limit(struct log_hold *h, partition_id p, struct log_pos to,
 			      const struct room *r);
+/* Returns true once if the hold has delayed a truncation and is over. Idle partitions do not repeat
+ * theirs, so the caller must resume them. */
+bool log_hold_take_end(struct log_hold *h, const struct room *r);
 
 #endif

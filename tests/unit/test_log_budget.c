@@ -156,6 +156,24 @@ START_TEST(a_hold_is_measured_by_itself)
 }
 END_TEST
 
+START_TEST(a_delayed_truncation_resumes_when_the_hold_is_over)
+{
+	struct node n = { .dir = dir_make() };
+	struct log_pos from[PARTITIONS] = { [1] = { { 10 }, VERSION } };
+
+	node_open(&n, PARTITIONS);
+	log_hold_set(log_hold_of(n.log), from);
+	append_chunks(&n, 1, 15, IN_ROW);
+	truncate_to(&n, 1, 15);
+	log_hold_release(log_hold_of(n.log));
+	ck_assert(!log_budget_review(n.log, plenty));
+	ck_assert_int_eq(log_step(n.log), OK);
+	ck_assert_uint_eq(bounds_of(&n, 1).base.seq.v, 15);
+	node_close(&n);
+	dir_remove(&n.dir);
+}
+END_TEST
+
 START_TEST(small_entries_share_a_step)
 {
 	struct log_sizes s = { 0 };
@@ -182,6 +200,7 @@ int main(void)
 	tcase_add_test(t, the_largest_partitions_lose_their_oldest_entries);
 	tcase_add_test(t, one_chunk_costs_its_whole_file);
 	tcase_add_test(t, a_hold_is_measured_by_itself);
+	tcase_add_test(t, a_delayed_truncation_resumes_when_the_hold_is_over);
 	tcase_add_test(t, small_entries_share_a_step);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
