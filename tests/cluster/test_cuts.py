@@ -85,6 +85,18 @@ def silent_to(cluster, node):
     return {n["node"]: n["silent"] for n in json.loads(body)["nodes"]}
 
 
+@pytest.mark.ci
+def test_the_backups_of_a_node_that_is_not_heard_do_not_count(wide):
+    def detail():
+        backups = wide.admin(a).checked("GET", "/cluster/health")["backups"]
+        assert backups["lacking"]
+        return backups["detail"]
+    a, b, _ = wide.ids()
+    wait_until(lambda: "unknown" not in detail())
+    wide.net.cut(["node%d" % a], ["node%d" % b])
+    wait_until(lambda: "the backups of node %d are unknown" % b in detail())
+
+
 @pytest.mark.slow
 def test_one_line_is_cut_and_a_third_node_says_so(wide):
     """One of the two has just started, so it leads little, or nothing yet."""

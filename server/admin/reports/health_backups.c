@@ -123,7 +123,7 @@ static void describe_gap(const struct health *h, const struct gap *g, json_t *re
 	append_ranges(g, text);
 	g_string_append_c(text, ')');
 	json_array_foreach (h->nodes, i, node)
-		if (health_is_down(h, node))
+		if (health_summary(h, admin_json_number(node, "id")) == NULL)
 			g_string_append_printf(text, "; the backups of node %lld are unknown",
 					       admin_json_number(node, "id"));
 	if (best != 0)
@@ -150,12 +150,6 @@ json_t *health_backups_json(const struct health *h)
 			mark_covered(&g, json_integer_value(one));
 		(void)json_array_append_new(nodes,
 					    json_pack("{s:I, s:o}", "id", id, "partitions", ids));
-		/* A late sample must not raise a warning. Another check reports the node. */
-		if (health_summary(h, id) != NULL || health_is_down(h, node))
-			continue;
-		json_array_foreach (h->partitions, k, one)
-			if (is_member_of(one, id))
-				mark_covered(&g, admin_json_number(one, "id"));
 	}
 	for (i = 0; i < g.count; i++)
 		if (!g.is_covered[i])
