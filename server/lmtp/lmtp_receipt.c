@@ -70,13 +70,14 @@ void lmtp_receipt_compute(const struct lmtp_digest *d, const char *folder,
 	buf_free(&text);
 }
 
-Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index)
+Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index, const char *mailbox)
 {
-	uint8_t text[24];
+	uint8_t text[32];
 
 	be64_put(text, whole->key);
 	be64_put(text + 8, whole->check);
 	be64_put(text + 16, index);
+	be64_put(text + 24, receipt_of(span_str(mailbox)).key);
 	return receipt_of(span_of(text, sizeof(text)));
 }
 

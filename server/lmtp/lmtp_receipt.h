@@ -22,8 +22,8 @@ void lmtp_digest_put(struct lmtp_digest *d, struct span bytes);
 /* Sets the report's receipt, after the end of the message. `folder` may be NULL. */
 void lmtp_receipt_compute(const struct lmtp_digest *d, const char *folder,
 			  struct lmtp_report *report);
-/* Returns the receipt of a copy that is not the last. */
-Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index);
+/* Returns the receipt of a copy that is not the last. The script may change before a retry. */
+Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index, const char *mailbox);
 
 struct lmtp_receipt_query {
 	struct front *front;

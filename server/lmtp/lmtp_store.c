@@ -185,7 +185,7 @@ static void append(struct store *s)
 	if (wants_receipt(s)) {
 		const Tm__Receipt *whole = &s->o.report->receipt;
 
-		s->receipt = is_last(s) ? *whole : lmtp_receipt_of_copy(whole, s->at);
+		s->receipt = is_last(s) ? *whole : lmtp_receipt_of_copy(whole, s->at, s->name);
 		s->append.receipt = &s->receipt;
 	}
 	op->append = &s->append;

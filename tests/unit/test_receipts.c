@@ -1,6 +1,7 @@
 /* The rows of table receipt: their limits in age and number, and the deletion of their account. */
 #include "tests/unit/history_fixture.h"
 
+#include "server/lmtp/lmtp_receipt.h"
 #include "storage/base/time_units.h"
 #include "storage/state/receipt_rows.h"
 
@@ -52,6 +53,17 @@ static int64_t oldest(struct history *h)
 	store_snapshot_close(&s);
 	return found;
 }
+
+START_TEST(a_copy_in_another_mailbox_is_no_retry)
+{
+	Tm__Receipt whole = TM__RECEIPT__INIT;
+	uint64_t key = lmtp_receipt_of_copy(&whole, 0, "A").key;
+
+	ck_assert_uint_eq(lmtp_receipt_of_copy(&whole, 0, "A").key, key);
+	ck_assert_uint_ne(lmtp_receipt_of_copy(&whole, 0, "C").key, key);
+	ck_assert_uint_ne(lmtp_receipt_of_copy(&whole, 1, "A").key, key);
+}
+END_TEST
 
 START_TEST(receipts_expire_independently_of_the_history)
 {
@@ -112,6 +124,7 @@ int main(void)
 	Suite *s = suite_create("receipts");
 	TCase *t = tcase_create("receipts");
 
+	tcase_add_test(t, a_copy_in_another_mailbox_is_no_retry);
 	tcase_add_loop_test(t, receipts_expire_independently_of_the_history, 1, 4);
 	tcase_add_test(t, the_older_half_of_too_many_is_deleted);
 	tcase_add_loop_test(t, a_deleted_account_has_none, 1, 4);
