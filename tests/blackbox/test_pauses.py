@@ -168,6 +168,17 @@ def test_a_block_pauses_only_with_its_flag(site: Site) -> None:
     assert recipients(user) == [FAR, SPY, VISITOR]
 
 
+def test_a_domain_cannot_end_a_pause_during_the_operators_block(site: Site) -> None:
+    user, owner, reply = site.user(), signed_in(site, "domain-admin"), {"textBody": "Back"}
+    user.put("/vacation", {"isEnabled": True, "textBody": "Away"})
+    secure(user)
+    with site.restricted(user.name, BLOCK):
+        assert owner.status("PUT", user.page + "/vacation", reply) == 403
+        assert user.get()["paused"] == ["vacation"]
+    assert owner.status("PUT", user.page + "/vacation", reply) == 200
+    assert not user.get().get("paused")
+
+
 def test_shares_are_paused_in_all_folders(site: Site) -> None:
     user, spy, friend = site.user(messages=1), site.user(), site.user()
     inbox = user.share_inbox(spy, "lra")

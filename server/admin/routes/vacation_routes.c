@@ -1,8 +1,10 @@
 #include "server/admin/routes/vacation_routes.h"
 
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/restrictions.h"
 #include "server/admin/routes/forwarding_routes.h"
 #include "server/jmap/send/vacation.h"
+#include "storage/base/pause.h"
 
 enum { VACATION_TRIES_MAX = 5 };
 
@@ -98,6 +100,25 @@ static void read_vacation(struct vacation_request *q)
 	ask_send_read(p->ask, on_vacation_read, q);
 }
 
+/* Any change ends a pause (PA2). */
+static void on_vacation_account(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct vacation_request *q = data;
+
+	(void)a;
+	if (f->outcome != TM__OUTCOME__DONE || f->account == NULL) {
+		release_vacation(q);
+		pending_failed(q->pending, f->outcome);
+	} else if ((f->account->paused & PAUSE_VACATION) != 0 &&
+		   restrictions_has_operator_block(f->account)) {
+		release_vacation(q);
+		pending_error(q->pending, HTTP_FORBIDDEN,
+			      "the operator has blocked this account, so its reply stays paused");
+	} else {
+		read_vacation(q);
+	}
+}
+
 /* Steals `changes`, which is NULL if the reply is only read. */
 static void start_vacation(struct account_routes *a, struct request *r, json_t *changes)
 {
@@ -113,7 +134,12 @@ static void start_vacation(struct account_routes *a, struct request *r, json_t *
 					.is_available = forwarding_obstacle(a) == NULL,
 					.cannot_send = r->cannot_send,
 					.changes = changes };
-	read_vacation(q);
+	if (changes == NULL || p->right != ADMIN_DOMAIN) {
+		read_vacation(q);
+		return;
+	}
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
+	ask_send_read(p->ask, on_vacation_account, q);
 }
 
 void vacation_route_get(struct account_routes *a, struct request *r)
