@@ -146,6 +146,18 @@ def test_for_somebody_else(node):
     assert tool(node, "sieve", "list", "jim")[0] == "a *\n"
 
 
+def test_the_warning_of_an_upload_is_shown(node, tmp_path):
+    for name in "many", "moved":
+        node.admin.add(name, "pass")
+    script = 'require "include"; include "absent";'
+    assert "absent" in tool(node, "sieve", "put", "many", "a", stdin=script)[1]
+    (tmp_path / "list").write_text("moved,many\n")
+    _, said = move(node, "import", "--from", "%s:%d" % (node.host, node.ports["imap"]),
+                   "--old-sieve", "%s:%d" % (node.host, node.ports["sieve"]),
+                   "--list", tmp_path / "list")
+    assert "Sieve script a: " in said and "absent" in said
+
+
 @pytest.mark.slow
 def test_the_rest_for_somebody_else(node):
     node.admin.add("tom", "pass")

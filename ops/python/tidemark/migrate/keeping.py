@@ -7,7 +7,7 @@ from typing import Callable
 from tidemark.cli.parser import Given
 from tidemark.migrate.here import Here, main
 from tidemark.migrate.managesieve import ManageSieve
-from tidemark.messages import print_json
+from tidemark.messages import print_json, say
 from tidemark.output import print_sentence
 from tidemark.terminal import clean
 
@@ -42,7 +42,8 @@ def get(sieve: ManageSieve, given: Given) -> None:
 
 
 def put(sieve: ManageSieve, given: Given) -> None:
-    sieve.put(given.script, sys.stdin.buffer.read())
+    if warning := sieve.put(given.script, sys.stdin.buffer.read()):
+        say("warning: " + warning)
     print_sentence("Stored the script %s." % given.script)
 
 

@@ -13,6 +13,10 @@ def text_of(value: Value) -> str:
     return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
 
 
+def message_of(value: Value) -> str:
+    return text_of(value).strip().replace("\r\n", "\n")
+
+
 def literal(data: bytes) -> bytes:
     return b"{%d+}\r\n%s" % (len(data), data)
 
@@ -20,6 +24,7 @@ def literal(data: bytes) -> bytes:
 class ManageSieve(Connection):
     def __init__(self, stream: Stream, what: str) -> None:
         super().__init__(stream, what)
+        self.warning = ""  # of the last OK
         self.learn(self.end())
 
     def learn(self, answers: list[list[Value]]) -> None:
@@ -33,11 +38,12 @@ class ManageSieve(Connection):
             values = parse(self.response())
             status = values[0].upper() if values and isinstance(values[0], str) else ""
             if status == "OK":
+                self.warning = message_of(values[-1]) if ["WARNINGS"] in values[1:2] else ""
                 return found
             if status in ("NO", "BYE"):
                 text = values[-1] if isinstance(values[-1], bytes) else b""
                 code = values[1][0] if len(values) > 1 and isinstance(values[1], list) else ""
-                raise Refused(self.what, "[%s] %s" % (code, text_of(text).strip()))
+                raise Refused(self.what, "[%s] %s" % (code, message_of(text)))
             if status:
                 raise Lost("%s: the server's response is not valid ManageSieve" % self.what)
             if cancels and len(values) == 1 and not found:
@@ -79,8 +85,10 @@ class ManageSieve(Connection):
     def get(self, name: str) -> bytes:
         return bytes(self.ask("GETSCRIPT", name.encode())[0][0])
 
-    def put(self, name: str, text: bytes) -> None:
+    def put(self, name: str, text: bytes) -> str:
+        """Returns the server's warning, or an empty string."""
         self.ask("PUTSCRIPT", name.encode(), text)
+        return self.warning
 
     def activate(self, name: str) -> None:
         """The empty name: none is active."""

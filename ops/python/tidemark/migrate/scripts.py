@@ -52,10 +52,15 @@ class Keeper(Protocol):
     """Tidemark's ManageSieve."""
 
     def scripts(self) -> Scripts: ...
-    def put(self, name: str, text: bytes) -> None: ...
+    def put(self, name: str, text: bytes) -> str: ...
     def activate(self, name: str) -> None: ...
     def delete(self, name: str) -> None: ...
     def close(self) -> None: ...
+
+
+def put_script(target: Keeper, name: str, text: bytes, result: Result) -> None:
+    if warning := target.put(name, text):
+        result.remarks.append("Sieve script %s: %s" % (name, warning))
 
 
 # ---- as Dovecot keeps them ----
@@ -168,7 +173,7 @@ class BringingScripts:
     def bring(self, name: str, text: bytes, old: bytes | None) -> None:
         try:
             if old != text:
-                self.target.put(name, text)
+                put_script(self.target, name, text, self.result)
                 self.result.added += old is None
                 self.result.changed += old is not None
             self.now[name] = digest(text)
@@ -208,7 +213,7 @@ def bring_missing(there: Scripts, target: Keeper, deleted: Container[str],
         if name in here.texts or name + FLAWED in here.texts or name in deleted:
             continue
         try:
-            target.put(name, text)
+            put_script(target, name, text, result)
             result.added += 1
         except Refused as e:
             target.put(name + FLAWED, as_comment(text, e.text))
