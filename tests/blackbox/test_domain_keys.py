@@ -206,7 +206,7 @@ def test_keys_are_imported_from_opendkim_and_rspamd(s, domain, tmp_path):
                  "plain/%s.key"):
         (tmp_path / (name % domain)).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / (name % domain)).write_text(dkim_key()[0])
-    (tmp_path / "table").write_text("# Keys\nx {0}:a.b:./plain/{0}.key\n".format(domain))
+    (tmp_path / "table").write_text("\ufeff# Keys\nx {0}:a.b:./plain/{0}.key\n".format(domain))
     assert imported("o") == imported("o") == ([], {"active": "one", "retired": first})
     assert imported("r") == ([domain, "not-" + domain], {"active": "one", "retired": first})
     assert imported("r", domain, "--selector", "two") == ([], {"active": "two", "retired": "one"})

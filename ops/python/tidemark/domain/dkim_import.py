@@ -11,6 +11,7 @@ from tidemark.domain.keys import pem_blocks
 from tidemark.domain.verbs import Command
 from tidemark.messages import Trouble, Usage, counted, say
 from tidemark.output import print_result
+from tidemark.text_files import read_text
 
 
 class KeyFile(NamedTuple):
@@ -20,7 +21,7 @@ class KeyFile(NamedTuple):
 
 
 def keys_in_table(table: pathlib.Path) -> Iterator[KeyFile]:
-    for number, line in enumerate(table.read_text("utf-8", "replace").splitlines(), 1):
+    for number, line in enumerate(read_text(str(table), "replace").split("\n"), 1):
         entry = line.partition("#")[0].strip()
         if found := re.fullmatch(r"\S+\s+([^:\s]+):([^:\s]+):([./].*)", entry):
             yield KeyFile(found[1], found[2], table.parent / found[3])
