@@ -1,5 +1,6 @@
 """The services for the MTA, the commands that print its configuration, and the autoconfig file.
 tests/clients/test_postfix.py and tests/cluster/test_mta.py use real MTAs."""
+import shutil
 import signal
 import socket
 from xml.etree import ElementTree
@@ -369,6 +370,14 @@ def test_the_commands_explain_what_is_wrong(tmp_path, text, arguments, complaint
     (tmp_path / "tidemarkd.yaml").write_text("data: /d\n%s\n" % text)
     done = tidemark(*arguments, "--config", str(tmp_path / "tidemarkd.yaml"))
     assert (done.returncode, done.stdout) == (1, "") and complaint in done.stderr, done.stderr
+
+
+def test_an_srs_domain_with_accounts_gets_a_warning(s, tmp_path):
+    config = str(shutil.copy(s.config, tmp_path))
+    edit_config(config, "mta: {", "mta: {keys: /keys, ")
+    for domain, has_accounts in ("shop.example", True), ("all.example", False):
+        done = tidemark("mta", "postsrsd", domain, "--config", config)
+        assert done.returncode == 0 and ("aligns" in done.stderr) == has_accounts, done.stderr
 
 
 def test_an_srs_domain_that_aligns_gets_a_warning(generated):
