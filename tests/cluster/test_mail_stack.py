@@ -9,7 +9,7 @@ import types
 
 import pytest
 
-from lib import clusters
+from lib import clusters, history, mtac
 from lib.domain_keys import dkim_key, presented, selectors, signing_selector, upload
 from lib.jmap_sender import Sender
 from lib.mail_stack import NameServer, Stack, make_key_directory
@@ -487,6 +487,23 @@ def test_another_node_signs_and_takes_bounces(site):
         assert other.sent().recipients == [AUTHOR]
         assert site.signed_by(site.submit(ANN, mta=other)) == "a.example"
         assert site.signed_by(site.submit(BOB, mta=other)) is None  # It has no sending.check-from.
+
+
+@pytest.mark.slow
+def test_the_stack_that_release_0_14_printed_keeps_working(site, tmp_path, monkeypatch):
+    history.extract_tools("e024e4f1", str(tmp_path))
+    with monkeypatch.context() as patch:
+        patch.setattr(mtac, "ROOT", str(tmp_path))
+        released = site.stack(2)
+    with released:
+        assert ":hosted, " in contents(released.path("etc/main.cf"))
+        mail = site.submit(ANN, mta=released)
+        assert (site.signed_by(mail), mail.sender) == ("a.example", ANN)
+        assert site.signed_by(site.submit(BOB, mta=released)) is None
+        site.receive("out@a.example", mta=released)
+        assert (sender := released.sent().sender).endswith("@" + SRS)
+        site.receive(sender, "daemon@outside.example", "", released)
+        assert released.sent().recipients == [AUTHOR]
 
 
 @pytest.mark.ci

@@ -30,6 +30,12 @@ def needs_older_rocksdb(commit: str) -> bool:
         not succeeds("git", "grep", "-q", "ROCKSDB_MAJOR", commit, "--", "CMakeLists.txt")
 
 
+def extract_tools(name: str, folder: str) -> None:
+    """Writes the commit's ops/ into the folder."""
+    archive = subprocess.check_output(["git", "archive", commit_of(name), "ops"], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+
+
 def program(name: str, preset: str) -> str:
     """The tidemarkd of a commit, in build/releases; it is built once."""
     commit = commit_of(name)

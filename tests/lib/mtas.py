@@ -212,10 +212,10 @@ class Postfix(Mta):
                    + self.more)
         self.write("etc/master.cf", replaced(
             contents(self.root + "/usr/share/postfix/master.cf.dist")
-            + printed("postfix", "--master", "--config", config),
+            + printed("postfix", "--master", "--config", config).replace(
+                ":7154 inet", ":%d inet" % self.forward_service),
             (r"^(pickup .*) 60 ", r"\1 1 "),
             (r"^(qmgr .*) 300 ", r"\1 1 "),
-            (":7154 inet", ":%d inet" % self.forward_service),
             *((r"^%s +inet" % name, "127.0.0.1:%d inet" % getattr(self, name))
               for name in ("smtp", "submission", "submissions")), *self.master_edits))
         # Postfix delays its start while main.cf looks as if it were still being written.
