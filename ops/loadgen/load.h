@@ -54,6 +54,7 @@ struct load_options {
 	bool course;     /* print the course over time */
 	bool paced;      /* each line of stdin starts a slice of load */
 	bool in_turn;    /* the mode behaves as if it wanted TAKE_TURNS */
+	bool queue_ids;  /* lmtp: each message has one, as from Postfix */
 	unsigned active; /* so many clients work at a time, in rotation; 0: all */
 };
 

@@ -54,20 +54,35 @@ static const struct mode *const modes[] = {
 };
 
 static const struct option known[] = {
-	{ "server", required_argument, NULL, 's' },   { "lmtp", required_argument, NULL, 'l' },
-	{ "jmap", required_argument, NULL, 'J' },     { "user", required_argument, NULL, 'u' },
-	{ "password", required_argument, NULL, 'p' }, { "tls", no_argument, NULL, 'T' },
-	{ "clients", required_argument, NULL, 'c' },  { "threads", required_argument, NULL, 'j' },
-	{ "messages", required_argument, NULL, 'm' }, { "mailboxes", required_argument, NULL, 'b' },
-	{ "accounts", required_argument, NULL, 'A' }, { "changes", required_argument, NULL, 'k' },
-	{ "size", required_argument, NULL, 'z' },     { "seconds", required_argument, NULL, 't' },
-	{ "warm-up", required_argument, NULL, 'w' },  { "rate", required_argument, NULL, 'r' },
-	{ "seed", required_argument, NULL, 'S' },     { "pid", required_argument, NULL, 'i' },
-	{ "at", required_argument, NULL, 'a' },       { "course", no_argument, NULL, 'C' },
-	{ "paced", no_argument, NULL, 'P' },          { "numbers", required_argument, NULL, 'N' },
-	{ "tickets", no_argument, NULL, 'R' },        { "text", required_argument, NULL, 'x' },
-	{ "from", required_argument, NULL, 'f' },     { "in-turn", no_argument, NULL, 'I' },
-	{ "help", no_argument, NULL, 'h' },           { NULL, 0, NULL, 0 },
+	{ "server", required_argument, NULL, 's' },
+	{ "lmtp", required_argument, NULL, 'l' },
+	{ "jmap", required_argument, NULL, 'J' },
+	{ "user", required_argument, NULL, 'u' },
+	{ "password", required_argument, NULL, 'p' },
+	{ "tls", no_argument, NULL, 'T' },
+	{ "clients", required_argument, NULL, 'c' },
+	{ "threads", required_argument, NULL, 'j' },
+	{ "messages", required_argument, NULL, 'm' },
+	{ "mailboxes", required_argument, NULL, 'b' },
+	{ "accounts", required_argument, NULL, 'A' },
+	{ "changes", required_argument, NULL, 'k' },
+	{ "size", required_argument, NULL, 'z' },
+	{ "seconds", required_argument, NULL, 't' },
+	{ "warm-up", required_argument, NULL, 'w' },
+	{ "rate", required_argument, NULL, 'r' },
+	{ "seed", required_argument, NULL, 'S' },
+	{ "pid", required_argument, NULL, 'i' },
+	{ "at", required_argument, NULL, 'a' },
+	{ "course", no_argument, NULL, 'C' },
+	{ "paced", no_argument, NULL, 'P' },
+	{ "numbers", required_argument, NULL, 'N' },
+	{ "tickets", no_argument, NULL, 'R' },
+	{ "text", required_argument, NULL, 'x' },
+	{ "from", required_argument, NULL, 'f' },
+	{ "in-turn", no_argument, NULL, 'I' },
+	{ "queue-ids", no_argument, NULL, 'Q' },
+	{ "help", no_argument, NULL, 'h' },
+	{ NULL, 0, NULL, 0 },
 };
 
 static void print_help(FILE *to)
@@ -193,6 +208,7 @@ static void take_option(struct load_options *o, int option, char *value)
 	case 'x': o->text_bytes = take_number(value, 1); break;
 	case 'f': take_messages(o, value); break;
 	case 'I': o->in_turn = true; break;
+	case 'Q': o->queue_ids = true; break;
 	case 'h': print_help(stdout); exit(EXIT_SUCCESS);
 	default: print_help(stderr); exit(2);
 	}

@@ -148,9 +148,14 @@ static bool next_lmtp(struct client *c)
 	char user[128];
 
 	load_user(c->load->options, load_account(c->load, c->index), user, sizeof(user));
+	s->replies = REPLIES_BEFORE_TEXT;
+	if (c->load->options->queue_ids) { /* unique, also among runs */
+		buf_printf(&c->wire.out, "XFORWARD IDENT=%uz%llx\r\n", c->index,
+			   (unsigned long long)now_us());
+		s->replies++;
+	}
 	buf_printf(&c->wire.out, "MAIL FROM:<sender@example.org>\r\nRCPT TO:<%s%s>\r\nDATA\r\n",
 		   user, strchr(user, '@') != NULL ? "" : "@localhost");
-	s->replies = REPLIES_BEFORE_TEXT;
 	return true;
 }
 

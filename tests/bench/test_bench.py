@@ -100,6 +100,12 @@ def test_tls_and_a_given_rate(server, users):
     assert result["tls"] and result["loop"] == "open" and result["counted"] > 0
 
 
+def test_deliveries_have_queue_ids(server, users):
+    for _ in range(2):  # The second run is no retry of the first.
+        code, result, said = finish(start(server, "lmtp", "--queue-ids", "--paced"), "600 12\n")
+        assert (code, said, result["counted"]) == (0, "", 12)
+
+
 def test_sessions_are_resumed(server, users):
     code, result, _ = finish(start(server, "reconnects", "--tls", "--tickets", "--paced",
                                    port="imaps"), "600 12\n")

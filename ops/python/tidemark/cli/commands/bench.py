@@ -70,6 +70,7 @@ LOAD = (
     Option("--tls", "", "Use implicit TLS and accept any certificate."),
     Option("--tickets", "", """With --tls, logins and reconnects offer the previous TLS session;
            "resumed" counts how often the server accepted it."""),
+    Option("--queue-ids", "", "In the mode lmtp, send XFORWARD IDENT as Postfix does."),
     Option("--in-turn", "", "Open --mailboxes sessions, of which --clients work at a time."),
     Option("--clients", "N", "Number of clients (default 8; 10000 for connections and idling)."),
     Option("--threads", "N", "Threads of the load generator (default: one per core)."),
