@@ -60,8 +60,9 @@ class Checker:
         assert self.process.returncode == 0, \
             "the checker: %s" % output.strip().rpartition("\n")[2][:4000]
 
-    def read_clients(self, faults):
-        return clients.read(self.history, self.endpoints, faults.excused, bool(faults.damaged))
+    def read_clients(self, faults, **options):
+        return clients.read(self.history, self.endpoints, faults.excused, bool(faults.damaged),
+                            **options)
 
     @staticmethod
     def check_clients(told):

@@ -8,15 +8,16 @@ Told = namedtuple("Told", "ops longest errors")
 ANSWER_LIMIT = 30.0 + 10.0 + 10.0
 # A damaged leader fetches each message of a listing from another replica, and answers as it goes.
 DAMAGED_MESSAGE_SECONDS = 0.005
+INLINE_MAX_BYTES = 64 * 1024  # A larger message is uploaded before its APPEND.
 OUR_OWN = ("no answer within", "timed out", "Connection refused")  # the client lost its patience
 
 SHOWN_OUT = "BYE The mailbox was deleted, or is not shared any more"
 
 
-def read(path, endpoints, excused, has_damage=False):
+def read(path, endpoints, excused, has_damage=False, upload_seconds=float("inf")):
     """`endpoints`: server -> node. `excused`: [node, from, until, errors?] of whose clients may stand
     still, or also see errors; on the machine's monotonic clock. `has_damage`: some files
-    were damaged."""
+    were damaged. `upload_seconds`: an upload that stalls for so long expires."""
     longest, errors, count = [], [], 0
     before = {}  # connection -> the end of its last op: what happened since, the next op is told
     with open(path) as f:
@@ -36,7 +37,9 @@ def read(path, endpoints, excused, has_damage=False):
                 longest.append((round(end - start, 3), op["k"], start))
             listed = len(op.get("list") or ()) if has_damage else 0
             hung = not excuses and end - start > ANSWER_LIMIT + listed * DAMAGED_MESSAGE_SECONDS
-            if hung or is_error(op) and not any(excuses):
+            has_expired = op.get("code") == "UNAVAILABLE" and end - start > upload_seconds and \
+                sum(op.get("sizes", ())) > INLINE_MAX_BYTES
+            if hung or is_error(op) and not any(excuses) and not has_expired:
                 errors.append("[%.3f %.3f] node %s, %s %s: %s %s" % (
                     op["t0"], op["t1"], node, op["c"], op["cmd"], op["r"],
                     op.get("why") or op.get("code")))

@@ -12,10 +12,11 @@ import time
 import sessions
 from faults import FAMILIES
 from lib import lmtpc, mtac
+from lib.clients import INLINE_MAX_BYTES
 from lib.imapc import Lit, quote
 from model import FLAGS, FOLDERS, RECOVERY, SHARED, SIZES, Place, script, token_in
 from sessions import find_uid
-from sites import COLLECT_SECONDS
+from sites import COLLECT_SECONDS, UPLOAD_SECONDS
 from tally import Wrong, require
 
 ADDING = {"imap-append": 6, "lmtp-deliver": 3, "lmtp-retry": 3, "lmtp-filtered": 2,
@@ -46,7 +47,7 @@ class Client(threading.Thread):
         self.rng = random.Random("%d %r" % (soak.seed, user))
         self.untried = self.rng.sample(list(REQUESTS), len(REQUESTS))
         self.node = self.imap_session = self.jmap_session = None
-        self.connected = 0.0
+        self.connected, self.is_uploading = 0.0, False
 
     def run(self):
         while not self.tally.must_stop():
@@ -68,7 +69,7 @@ class Client(threading.Thread):
         if self.node is None or self.user.signed_out > self.connected or \
                 self.rng.random() < NODE_CHANGES:
             self.change_node()
-        begun = time.monotonic()
+        begun, self.is_uploading = time.monotonic(), False
         with self.tally.checking("client " + name):
             try:
                 getattr(self, name.replace("-", "_"))()
@@ -85,7 +86,9 @@ class Client(threading.Thread):
                 self.disconnect()
 
     def is_justified(self, begun):
-        return self.faults.has_hit(self.node.id, self.connected) or \
+        has_expired = self.is_uploading and time.monotonic() - begun > UPLOAD_SECONDS and \
+            self.faults.between(begun)
+        return has_expired or self.faults.has_hit(self.node.id, self.connected) or \
             self.faults.between(begun - STORE_RECOVERS_SECONDS) & set(FAMILIES["store"])
 
     def change_node(self):
@@ -115,7 +118,9 @@ class Client(threading.Thread):
         missing = [name for name in sizes if not self.tally.done["size " + name]]
         size = missing[self.user.number % len(missing)] if missing else \
             self.rng.choices(sizes, [SIZES[name][1] for name in sizes])[0]
-        return *self.model.new_message(self.rng, SIZES[size][0], sender), "size " + size
+        message, data = self.model.new_message(self.rng, SIZES[size][0], sender)
+        self.is_uploading = len(data) > INLINE_MAX_BYTES
+        return message, data, "size " + size
 
     def pick(self, is_suitable=lambda message, place: True):
         found = [pair for pair in self.model.held_by(self.user) if is_suitable(*pair)]

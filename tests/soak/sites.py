@@ -26,6 +26,7 @@ LAYOUTS = {"cluster": dict(nodes=3, most_nodes=5, etcd=1, min_insync=2),
 LAST_NODE = 50  # ids are never reused
 PARTITIONS = 8
 COLLECT_SECONDS = 10  # replaces the hours between sweeps, and until unused bodies are deleted
+UPLOAD_SECONDS = COLLECT_SECONDS / 2  # So a failover can outlast the chunks of a large message.
 # The listeners that ops/cluster does not configure.
 LISTENERS = {"pop3s": "POP3S_LISTEN", "sieve": "MANAGESIEVE_LISTEN", "standby": "STANDBY_LISTEN",
              "sasl": "MTA_SASL", "lookup": "MTA_LOOKUP", "policy": "MTA_POLICY"}

@@ -17,7 +17,7 @@ from faults import FAMILIES, SoakFaults, schedule
 from lib import checker, replicas
 from logs import Logs
 from model import Model
-from sites import LAYOUTS, Site
+from sites import LAYOUTS, UPLOAD_SECONDS, Site
 from tally import Tally
 
 USERS = 5
@@ -96,7 +96,7 @@ class Soak:
         self.is_working.clear()
         with self.tally.checking("check verify"):
             races.check_verdict()
-            races.check_clients(races.read_clients(self.faults))
+            races.check_clients(races.read_clients(self.faults, upload_seconds=UPLOAD_SECONDS))
             races.reset_accounts()
             self.tally.count("check verify")
 
