@@ -165,21 +165,25 @@ class Operator(threading.Thread):
                 if node.id == number:  # It may have been removed meanwhile.
                     self.site.command(node, "backup", "--to", self.backups)
         self.backup_count += 1
-        if self.backup_count % BACKUPS_MAX == 0:
+        if self.backup_count >= BACKUPS_MAX and not self.shares_of_removed_nodes():
             shutil.rmtree(self.backups)
+            self.backup_count = 0
         with ThreadPoolExecutor() as pool:
             list(pool.map(lambda n: self.insist(lambda *_: step(n)), self.site.cluster.ids()))
         self.tally.count("action backup")
 
+    def shares_of_removed_nodes(self):
+        return [share for share in os.listdir(self.backups)
+                if (found := re.match(r"node(\d+)-", share))
+                and int(found[1]) not in self.site.cluster.ids()]
+
     def forget_removed_nodes(self):
         """Is called between faults, after a backup."""
-        for share in os.listdir(self.backups):
-            found = re.match(r"node(\d+)-", share)
-            if found and int(found[1]) not in self.site.cluster.ids():
-                self.site.command(self.site.nodes()[0], "backup", "--forget", share,
-                                  "--to", self.backups)
-                require(share not in os.listdir(self.backups), "%s is not forgotten", share)
-                self.tally.count("action forget-backups")
+        for share in self.shares_of_removed_nodes():
+            self.site.command(self.site.nodes()[0], "backup", "--forget", share,
+                              "--to", self.backups)
+            require(share not in os.listdir(self.backups), "%s is not forgotten", share)
+            self.tally.count("action forget-backups")
 
     def restore(self, page, *what):
         """Every other time, a first run is killed as soon as it has created `page`."""
