@@ -316,13 +316,17 @@ struct erase_step erase_pass_step(struct erase_pass *p, bool is_urgent)
 		bytes += p->written_bytes;
 		if (p->is_done[PART_BULK] && p->is_done[PARTS - 1]) {
 			end_pass(p);
-			return (struct erase_step){ PASS_ENDED, parts[i].working, OK, 0 };
+			return (struct erase_step){ .outcome = PASS_ENDED,
+						    .activity = parts[i].working };
 		}
 		if (rc >= 0)
-			return (struct erase_step){ PASS_ADVANCED, parts[i].working, OK, bytes };
+			return (struct erase_step){ .outcome = PASS_ADVANCED,
+						    .activity = parts[i].working,
+						    .written_bytes = bytes };
 		if (first_wait.activity == NULL) {
 			first_wait.activity = waiting_text(&parts[i], rc);
 			first_wait.error = rc;
+			first_wait.awaits_log = i == PART_LOG && rc == ERR_BUSY;
 		}
 		first_wait.written_bytes = bytes;
 		if (atomic_load(p->o.cancel))

@@ -54,6 +54,9 @@ struct erase_step {
 	const char *activity; /* a constant text for people */
 	int error;            /* why it waits */
 	uint64_t written_bytes;
+	/* state/ is done, and bulk/ must wait for the log, which an absent standby can retain for
+	 * days. Other threads may change both until a later step clears this. */
+	bool awaits_log;
 };
 /* Takes the next step; the one after PASS_ENDED starts a new pass. An urgent pass gives up the log
  * that is retained for the next backup, and on a full disk the search index. */

@@ -263,6 +263,16 @@ static bool collect_rows(struct eraser *e, struct collection_scope *ret)
 
 /* ---- rounds ---- */
 
+/* A pass that has time lets the sweeper and the reclaimer work while it waits for the log. Returns
+ * the bytes that the reclaimer has written. */
+static uint64_t share_files(struct eraser *e, const struct erase_step *step)
+{
+	bool shares = step->awaits_log && !e->is_urgent && !atomic_load(&e->is_stopping);
+
+	sweeper_note_erasure(e->sweeper, !shares);
+	return shares ? reclaimer_step(&e->reclaimer) : 0;
+}
+
 /* Returns false if the eraser is stopping. */
 static bool run_pass(struct eraser *e)
 {
@@ -282,8 +292,13 @@ static bool run_pass(struct eraser *e)
 			e->state.running = 0;
 			e->state.is_collected = false;
 		}
-		if (!sleep_ms(e, step.written_bytes * 1000 / e->settings.bytes_per_second))
+		uint64_t reclaimed_bytes = share_files(e, &step);
+
+		if (!sleep_ms(e, (step.written_bytes + reclaimed_bytes) * 1000 /
+					 e->settings.bytes_per_second))
 			return false;
+		if (reclaimed_bytes > 0)
+			stall.wait_ms = 0;
 		if (step.outcome == PASS_ADVANCED && step.written_bytes > 0)
 			stall = (struct stall){ 0 };
 		if (step.outcome == PASS_WAITS &&

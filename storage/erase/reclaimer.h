@@ -20,7 +20,7 @@
  * Packing all of them wrote 4 KB locally for each and left 3.4 KB, including 1.8 KB of search
  * index. Packing four of five, mixed in the same files, wrote 30 KB and left 22 KB.
  *
- * Thread: the eraser's, between its rounds. */
+ * Thread: the eraser's, between its rounds and while one waits for the log. */
 #ifndef STORAGE_ERASE_RECLAIMER_H
 #define STORAGE_ERASE_RECLAIMER_H
 

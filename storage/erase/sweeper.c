@@ -326,8 +326,8 @@ void sweeper_set_rate(struct sweeper *s, uint64_t bytes_per_second)
 
 void sweeper_note_erasure(struct sweeper *s, bool is_running)
 {
-	atomic_store(&s->is_erasing, is_running);
-	periodic_wake(s->thread);
+	if (atomic_exchange(&s->is_erasing, is_running) != is_running)
+		periodic_wake(s->thread);
 }
 
 uint64_t sweeper_log_releases(const struct sweeper *s)

@@ -8,7 +8,7 @@
  *     enough for the rewrite of one blob file, and logs once if it therefore cannot continue.
  *   - A backup's copy has links to all files, so that a move would free nothing. All work pauses
  *     meanwhile, except for sweeps on a disk that is nearly full.
- *   - The conversion also pauses for an erasure.
+ *   - Compression and conversion also pause for an erasure, unless that waits for the log.
  *
  * Thread: main, unless stated otherwise. */
 #ifndef STORAGE_ERASE_SWEEPER_H

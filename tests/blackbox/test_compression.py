@@ -3,6 +3,7 @@ import itertools
 import os
 import random
 import shutil
+import time
 
 import pytest
 
@@ -162,6 +163,34 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
     assert [stored(node, name) for name in names] == mails
     assert node.stop() == 0
     assert_consistent(node.data)
+
+
+@pytest.mark.slow
+def test_the_conversion_continues_while_a_routine_erasure_waits_for_the_log(node, tmp_path):
+    """A pass starts after 15 days, and is urgent after 22.5. A backup retains the log."""
+    clock = erasure.Clock(tmp_path)
+    node.usual_env.update(clock.env)
+    restart(node, AS_RELEASED)
+    mails = wordy_mails(node, 12)
+    name, leaver = fill(node, 0, mails), fill(node, 0, wordy_mails(node, 1))
+    move_into_state(node)
+    restart(node, AS_RELEASED)
+    node.admin.delete(leaver)
+    wait_until(lambda: node.admin.metrics()["tidemark_erasure_pending_seconds"] > 0, step=0.2)
+    clock.set_ahead(14.95)
+    erasure.back_up(node, tmp_path / "vault")
+    fill(node, 0, [])
+    assert node.stop() == 0
+    os.utime(os.path.join(node.data, "copied"), (0, time.time() + 15 * erasure.DAY))
+    clock.set_ahead(15.05)
+    restart(node, SOON)
+    node.wait_log("erasure pass started", LIMIT)
+    node.wait_log(CONVERTED, LIMIT)
+    assert node.admin.metrics()["tidemark_erasure_running"] == 1
+    assert bytes_in(node.data, "state/*.blob") < LARGE
+    clock.set_ahead(23)
+    wait_until(lambda: erasure.is_erased(node.admin), LIMIT, 0.2)
+    assert stored(node, name) == mails
 
 
 @pytest.mark.slow
