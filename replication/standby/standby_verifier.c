@@ -1,6 +1,7 @@
 #include "replication/standby/standby_verifier.h"
 
 #include "storage/base/clock.h"
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/bodies/kv_bulk.h"
@@ -16,7 +17,8 @@
 enum {
 	STEP_MILLISECONDS = 5000, /* of reading, between two rounds of the puller */
 	PROGRESS_MILLISECONDS = 30 * 1000,
-	NEWEST_CHUNKS = 256, /* are read again before each change of the main site's phase */
+	NEWEST_CHUNKS = 256,    /* are read again before each change of the main site's phase */
+	QUEUED_SUSPECTS = 4096, /* chunks at a time, because all may be suspect */
 	LISTED_MAX = 1000,
 };
 
@@ -27,8 +29,13 @@ struct standby_verifier {
 	uint64_t next_progress_ms;
 
 	pthread_mutex_t lock;
-	GPtrArray *chunks; /* their keys, as GBytes; it only grows, under the lock */
+	GPtrArray *chunks; /* their keys, as GBytes; other threads append, under the lock */
 	guint next;        /* the earlier ones are verified */
+
+	/* The search for the bodies that the scrub has not proved intact. */
+	bool suspects_all;
+	unsigned partitions_left;
+	guid next_body; /* of the last of them */
 
 	GHashTable *lost; /* the ids, as GBytes, of the bodies that both sites have lost */
 	guint surveyed;   /* its size at the last survey */
@@ -48,6 +55,16 @@ static void queue_chunk(void *verifier, struct span key)
 	pthread_mutex_unlock(&v->lock);
 }
 
+static void forget_verified_chunks(struct standby_verifier *v)
+{
+	guint count = v->next - MIN(v->next, NEWEST_CHUNKS);
+
+	pthread_mutex_lock(&v->lock);
+	g_ptr_array_remove_range(v->chunks, 0, count);
+	pthread_mutex_unlock(&v->lock);
+	v->next -= count;
+}
+
 static GBytes *next_queued_chunk(struct standby_verifier *v)
 {
 	pthread_mutex_lock(&v->lock);
@@ -60,41 +77,55 @@ static GBytes *next_queued_chunk(struct standby_verifier *v)
 struct suspect_search {
 	struct standby_verifier *verifier;
 	struct body_rows rows;
-	bool suspects_all;
+	uint64_t queued;
+	bool is_full;
 };
 
 static int queue_if_suspect(void *data, const struct named_body *body)
 {
-	const struct suspect_search *s = data;
+	struct suspect_search *s = data;
+	struct standby_verifier *v = s->verifier;
 	struct key k;
 
-	if (!s->suspects_all && !store_body_is_suspect(s->verifier->copy->db->store, body->guid))
+	v->next_body = body->guid;
+	s->is_full = s->queued >= TEST_BOUND("TIDEMARK_QUEUED_SUSPECTS", QUEUED_SUSPECTS);
+	if (s->is_full)
+		return 1;
+	if (!v->suspects_all && !store_body_is_suspect(v->copy->db->store, body->guid))
 		return OK;
 	for (uint32_t n = 0; n < body->chunks; n++)
-		queue_chunk(s->verifier, key_body(&k, s->rows.p, body->guid, false, n));
+		queue_chunk(v, key_body(&k, s->rows.p, body->guid, false, n));
 	for (uint32_t n = 0; n < body->shape_chunks; n++)
-		queue_chunk(s->verifier, key_body(&k, s->rows.p, body->guid, true, n));
+		queue_chunk(v, key_body(&k, s->rows.p, body->guid, true, n));
+	s->queued += (uint64_t)body->chunks + body->shape_chunks;
 	return OK;
 }
 
-/* Queues the bodies that the scrub has not proved intact. */
-static int queue_suspects(struct standby_verifier *v, const json_t *report)
+/* Queues some suspect chunks, unless the search has ended. After an error it can be repeated. */
+static int queue_next_suspects(struct standby_verifier *v)
 {
 	const struct db *db = v->copy->db;
-	struct suspect_search s = {
-		.verifier = v,
-		.rows.kv = db->state_kv,
-		.suspects_all = !json_is_true(json_object_get(report, "complete")),
-	};
-	int rc = OK;
+	struct suspect_search s = { .verifier = v, .rows.kv = db->state_kv };
 
-	if (!s.suspects_all && json_array_size(json_object_get(report, "damage")) == 0)
-		return OK;
-	for (partition_id p = { 0 }; rc == OK && p.v < v->copy->count; p.v++) {
-		s.rows.p = store_pgen(db->store, p);
-		rc = body_inventory_walk(&s.rows, (guid){ 0 }, queue_if_suspect, &s);
+	for (; v->partitions_left > 0; v->partitions_left--) {
+		s.rows.p =
+			store_pgen(db->store, (partition_id){ (uint16_t)(v->partitions_left - 1) });
+		int rc = body_inventory_walk(&s.rows, v->next_body, queue_if_suspect, &s);
+
+		if (rc < 0 || s.is_full)
+			return MIN(rc, OK);
+		v->next_body = (guid){ 0 };
 	}
-	return rc;
+	return OK;
+}
+
+static void begin_suspect_search(struct standby_verifier *v, const json_t *report)
+{
+	bool has_damage = json_array_size(json_object_get(report, "damage")) > 0;
+
+	v->suspects_all = !json_is_true(json_object_get(report, "complete"));
+	v->partitions_left = v->suspects_all || has_damage ? v->copy->count : 0;
+	v->next_body = (guid){ 0 };
 }
 
 /* ---- the steps; each returns NULL, or the obstacle ---- */
@@ -141,8 +172,7 @@ static const char *advance_scrub(struct standby_verifier *v, const json_t *repor
 		v->scrub = SCRUB_IS_RUNNING;
 		scrubber_run_now(scrubber);
 	} else if (is_at_point && v->scrub == SCRUB_IS_RUNNING) {
-		if (queue_suspects(v, report) < 0)
-			return damaged_files;
+		begin_suspect_search(v, report);
 		v->scrub = SCRUB_IS_DONE;
 	}
 	return NULL;
@@ -170,23 +200,35 @@ static const char *read_queued_chunk(struct standby_verifier *v, struct span key
 	return NULL;
 }
 
+static bool has_read_all(struct standby_verifier *v)
+{
+	return v->partitions_left == 0 && next_queued_chunk(v) == NULL;
+}
+
 static const char *read_queued_chunks(struct standby_verifier *v)
 {
 	uint64_t end_ms = clock_boot_ms() + STEP_MILLISECONDS;
 	const char *obstacle = NULL;
 	struct buf value = { 0 };
-	GBytes *key;
 
 	if (standby_copy_settle(v->copy) != OK)
 		return "cannot write the standby's copy";
 	kv_bulk_drop_cache(v->copy->db->state_kv);
-	while (obstacle == NULL && (key = next_queued_chunk(v)) != NULL) {
+	while (obstacle == NULL && !has_read_all(v)) {
+		GBytes *key = next_queued_chunk(v);
+
+		if (key == NULL) {
+			forget_verified_chunks(v);
+			obstacle = queue_next_suspects(v) < 0 ? damaged_files : NULL;
+			continue;
+		}
 		obstacle = read_queued_chunk(
 			v, span_of(g_bytes_get_data(key, NULL), g_bytes_get_size(key)), &value);
 		v->next += obstacle == NULL;
 		if (clock_boot_ms() > end_ms)
 			break;
 	}
+	forget_verified_chunks(v);
 	buf_free(&value);
 	return obstacle;
 }
@@ -236,7 +278,7 @@ bool standby_verifier_step(struct standby_verifier *v, bool is_at_point, const c
 	if (v->scrub != SCRUB_IS_DONE || !is_at_point)
 		return false;
 	*ret_obstacle = read_queued_chunks(v);
-	if (*ret_obstacle != NULL || next_queued_chunk(v) != NULL)
+	if (*ret_obstacle != NULL || !has_read_all(v))
 		return false;
 	v->next -= MIN(v->next, NEWEST_CHUNKS);
 	*ret_obstacle =

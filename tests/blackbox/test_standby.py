@@ -1,6 +1,7 @@
 """A standalone server and its standby. tests/cluster/test_standby_site.py has a cluster's."""
 import contextlib
 import filecmp
+import itertools
 import json
 import os
 import random
@@ -273,6 +274,18 @@ def test_a_switch_repairs_the_copy_and_names_what_both_sites_have_lost(main, sta
     assert [(m["account"], m["uid"]) for m in result["unreadable"]] == [("bob", 1)]
     named, total = unreadable_lines(result)
     assert "bob" in named and "UID 1" in named and total.startswith("1 message was")
+
+
+@pytest.mark.slow
+@pytest.mark.local_bodies("damages the files that hold bodies")
+def test_a_switch_reads_more_suspect_chunks_than_it_queues_at_a_time(main, standby):
+    lost = [mail for name in ("ann", "bob") for mail in store(main, name, LARGE, LARGE, LARGE)]
+    standby.wait_synced()
+    assert standby.stop() == 0 and main.stop() == 0
+    for site, mail in itertools.product((main, standby), lost):
+        flip_in_mail(site.data, "bulk/*.bulk", mail)
+    main.start()
+    assert standby.succeed("switch", TIDEMARK_QUEUED_SUSPECTS="1")["unreadable_count"] == len(lost)
 
 
 @pytest.mark.slow

@@ -110,8 +110,8 @@ class Site(Server):
         return subprocess.run(self.command() + ["--standby", action], input=stdin, text=True,
                               capture_output=True, env=self.env | env, timeout=300)
 
-    def succeed(self, action, stdin=""):
-        done = self.act(action, stdin)
+    def succeed(self, action, stdin="", **env):
+        done = self.act(action, stdin, **env)
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)
 
