@@ -527,7 +527,7 @@ void janitor_age_uploads(const struct janitor *j, struct upload_table *t)
 	int64_t now = clock_real_seconds();
 	int64_t age =
 		(lacks_room(j) ? BODY_COLLECT_SHORT_SECONDS : janitor_body_seconds(j->options)) / 2;
-	/* The table has every recent message, and is scanned whenever the limit advances. */
+	/* The table has every recent message, and is scanned whenever one has expired. */
 	int64_t step = age / 16 + 1;
 
 	upload_table_age(t, (now - age) / step * step);

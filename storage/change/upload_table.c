@@ -64,6 +64,7 @@ struct upload_table *upload_table_new(void)
 
 	t->by_guid = g_hash_table_new_full(guid_hash, guid_equal, NULL, upload_free);
 	t->uploaders = g_hash_table_new_full(g_int64_hash, g_int64_equal, g_free, g_free);
+	t->earliest = INT64_MAX;
 	return t;
 }
 
@@ -178,32 +179,47 @@ void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g)
 		g_hash_table_remove(t->by_guid, g.data);
 }
 
-static gboolean is_old(gpointer key, gpointer value, gpointer data)
+struct aging {
+	int64_t limit;
+	int64_t earliest; /* of the times that stay */
+};
+
+static bool has_expired(struct aging *a, int64_t when)
 {
-	(void)key;
-	return ((const struct open_upload *)value)->when < *(const int64_t *)data;
+	if (when >= a->limit)
+		a->earliest = MIN(a->earliest, when);
+	return when < a->limit;
 }
 
-static gboolean is_quiet(gpointer account, gpointer last, gpointer when)
+static gboolean is_old(gpointer key, gpointer value, gpointer aging)
+{
+	(void)key;
+	return has_expired(aging, ((const struct open_upload *)value)->when);
+}
+
+static gboolean is_quiet(gpointer account, gpointer last, gpointer aging)
 {
 	(void)account;
-	return *(const int64_t *)last < *(const int64_t *)when;
+	return has_expired(aging, *(const int64_t *)last);
 }
 
 void upload_table_age(struct upload_table *t, int64_t when)
 {
+	struct aging aging = { when, INT64_MAX };
+
 	if (when <= t->earliest)
 		return;
-	t->earliest = when;
-	g_hash_table_foreach_remove(t->by_guid, is_old, &when);
-	g_hash_table_foreach_remove(t->uploaders, is_quiet, &when);
+	g_hash_table_foreach_remove(t->by_guid, is_old, &aging);
+	g_hash_table_foreach_remove(t->uploaders, is_quiet, &aging);
+	t->earliest = aging.earliest;
 }
 
-static gboolean is_old_and_unknown(gpointer key, gpointer value, gpointer data)
+static gboolean is_old_and_unknown(gpointer key, gpointer value, gpointer when)
 {
 	const struct open_upload *u = value;
 
-	return u->account == 0 && !u->is_finished && is_old(key, value, data);
+	(void)key;
+	return u->account == 0 && !u->is_finished && u->when < *(const int64_t *)when;
 }
 
 void upload_table_age_unknown(struct upload_table *t, int64_t when)
