@@ -65,6 +65,7 @@ class Mailbox(Queue):
         with self.selected() as (imap, exists):
             if exists > SEARCHED:  # On a busy machine, the indexer hurries only after a search.
                 imap.ask("SEARCH %d:* TEXT absent" % (exists - SEARCHED))
+        upkeep.settle([self.node])
 
     def settled_cpu_us(self) -> float:
         upkeep.settle([self.node])

@@ -38,13 +38,14 @@ def parse_options(o: argparse.Namespace) -> tuple[list[str], list[int]]:
 
 
 def measure(queues: list[Queue], count: int, o: argparse.Namespace) -> dict[Queue, Json]:
-    """The queues take turns, so that they share the machine's changes of speed."""
+    """The queues take turns, so that they share the machine's changes of speed. The workers' first
+    jobs follow the maintenance, because a server evicts a queue that is unused for so long."""
     totals = {queue: Counter[str]() for queue in queues}
     lengths = [queue.length() for queue in queues]
+    for queue in queues:
+        queue.prepare()
     with contextlib.ExitStack() as stack:
         pipes = {queue: stack.enter_context(workers(queue, count)) for queue in queues}
-        for queue in queues:
-            queue.prepare()
         before = {queue: queue.settled_cpu_us() for queue in queues}
         for _ in range(o.runs):
             for queue in queues:
