@@ -37,6 +37,7 @@ enum {
 	CORES_PER_FLUSHER = 3,
 	CORES_PER_INDEXER = 4,
 	CORES_PER_ROCKSDB_JOB = 2,
+	ROCKSDB_JOBS_MIN = 3, /* a flush, a long compaction, and one for a family with a backlog */
 	LOCK_WAIT_MILLISECONDS = 3000,
 	LOCK_ENDING_MILLISECONDS = 60 * 1000, /* for who is seen to end */
 	LOCK_STEP_MILLISECONDS = 20,
@@ -135,7 +136,7 @@ static int state_kv_open(struct db *db, const struct db_options *o, bool may_cre
 		.access = may_create ? ROCKS_CREATE : ROCKS_WRITE,
 		.cache_bytes = o->cache_bytes,
 		.open_files = o->open_files,
-		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, 2),
+		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, ROCKSDB_JOBS_MIN),
 		.tolerates_damage = o->tolerates_damage,
 		.ignores_filters = o->ignores_filters,
 		.whole_indexes = db->has_whole_indexes,

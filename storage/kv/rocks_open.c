@@ -109,6 +109,8 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
 	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
 	rocksdb_options_set_max_bytes_for_level_base(o, BASE_LEVEL_BYTES);
+	rocksdb_options_set_level0_slowdown_writes_trigger(o, LEVEL0_SLOWDOWN_TABLES);
+	rocksdb_options_set_level0_stop_writes_trigger(o, LEVEL0_STOP_TABLES);
 	return o;
 }
 

@@ -13,6 +13,9 @@ enum { BODY_TABLE_BYTES = 8 << 20, TABLE_GROWTH = 2 };
  * level. That level must be small. Under sustained load, RocksDB lets it grow by the ratio of level
  * 0's tables to their trigger, and writes wait while it is rewritten. */
 enum { BASE_LEVEL_BYTES = 64 << 20, BODY_LEVEL0_TRIGGER = 10 };
+/* The families take turns at the compaction threads, and a turn can last a minute or two. Level 0
+ * must hold what an import flushes meanwhile. RocksDB's defaults stop all writes at 36 tables. */
+enum { LEVEL0_SLOWDOWN_TABLES = 64, LEVEL0_STOP_TABLES = 256 };
 
 /* Frees an instance whose database is closed, or was never opened. */
 void rocks_free(struct rocks *r);

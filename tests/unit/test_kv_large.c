@@ -17,6 +17,7 @@
 
 enum { ROWS = 20000, VALUE_BYTES = 40, LOOKUPS = 500, TINY_CACHE_BYTES = 32 << 10 };
 enum { SMALL_BUFFER_BYTES = 32 << 10 }; /* for tables of about 1,200 rows */
+enum { WAITING_TABLES = 60 };
 
 static char dir[64];
 static struct kv *kv;
@@ -455,6 +456,32 @@ START_TEST(a_cluster_node_keeps_its_tables_until_it_is_finalized)
 }
 END_TEST
 
+/* Without threads for them, compactions wait as they do behind a long one. */
+START_TEST(writes_continue_while_compactions_wait)
+{
+	rocksdb_env_t *env = rocksdb_create_default_env();
+	uint64_t tables = 0;
+	uint8_t key[4];
+
+	reopen((struct kv_rocksdb_options){ 0 });
+	rocksdb_env_set_low_priority_background_threads(env, 0);
+	for (unsigned i = 0; i < WAITING_TABLES; i++) {
+		struct kv_batch *b = kv_batch_new(kv);
+		struct kv_file *files;
+
+		kv_batch_put(b, KV_BODY, key_of(0, key), span_str("body"));
+		ck_assert_int_eq(kv_write(kv, b, false), OK);
+		ck_assert_int_eq(kv_flush(kv), OK);
+		kv_batch_free(&b);
+		tables = kv_files(kv, &files);
+		free(files);
+	}
+	ck_assert_uint_ge(tables, WAITING_TABLES);
+	rocksdb_env_set_low_priority_background_threads(env, 1);
+	rocksdb_env_destroy(env);
+}
+END_TEST
+
 static void make_directory(void)
 {
 	g_strlcpy(dir, "/tmp/test_kv_large.XXXXXX", sizeof(dir));
@@ -483,6 +510,7 @@ int main(void)
 	tcase_add_test(c, a_node_starts_despite_damaged_filters);
 	tcase_add_test(c, releases_read_each_others_tables);
 	tcase_add_test(c, tables_with_zstd_are_verified);
+	tcase_add_test(c, writes_continue_while_compactions_wait);
 	tcase_add_test(c, a_cluster_node_keeps_its_tables_until_it_is_finalized);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
