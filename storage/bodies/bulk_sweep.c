@@ -683,14 +683,17 @@ void bulk_sweep_note_copy(struct kv *kv, uint64_t copy)
 	atomic_store(&bulk_of(kv)->sweep->noted_copy, copy);
 }
 
-void bulk_sweep_compress(struct kv *kv)
+bool bulk_sweep_compress(struct kv *kv)
 {
 	struct bulk_sweep *s = bulk_of(kv)->sweep;
 
 	assert(bulk_compresses(s->k->bulk));
+	if (is_space_scarce(s))
+		return false;
 	pthread_mutex_lock(&s->lock);
 	s->empties_landing = s->is_due = true;
 	pthread_mutex_unlock(&s->lock);
+	return true;
 }
 
 /* ---- erasure ---- */

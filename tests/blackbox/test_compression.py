@@ -237,6 +237,32 @@ def test_the_conversion_asks_for_space_and_needs_less_than_its_result(node):
 
 
 @pytest.mark.slow
+def test_compression_resumes_when_space_returns(node):
+    """A file that could not be emptied for another reason is tried again after 60 delays."""
+    try:
+        disk = disks.SmallDisk(node.data)
+    except OSError as e:
+        pytest.skip("cannot mount a tmpfs: %s" % e)
+    try:
+        restart(node, NEVER)
+        mails = wordy_mails(node, 12)
+        name = fill(node, 0, mails)
+        assert node.stop() == 0
+        os.remove(os.path.join(node.data, "reserve"))
+        disk.mount("remount,size=%d" % (shutil.disk_usage(node.data).used + (32 << 20)))
+        with open(os.path.join(node.data, "filler"), "wb") as f:
+            f.write(bytes(20 << 20))
+        restart(node, {**SOON, "TIDEMARK_COMPRESS_SECONDS": str(LIMIT // 60 + 1)})
+        node.wait_log("large messages stay uncompressed", LIMIT)
+        disk.mount("remount,size=1g")
+        await_compression(node.admin)
+        assert stored(node, name) == mails
+    finally:
+        node.kill()
+        disk.end()
+
+
+@pytest.mark.slow
 def test_an_older_state_finds_the_chunks_that_have_moved_since(node, tmp_path):
     restart(node, NEVER)
     mails = wordy_mails(node, 5)
