@@ -149,7 +149,8 @@ def test_the_backups_of_one_follower_suffice(make_cluster: Callable[..., Cluster
     advice = "run the command on node %d " % node
     done = recover("undelete", other, "--from", tmp_path / "none")
     assert done.returncode == 1 and advice in done.stderr and not (tmp_path / "none").exists()
-    assert advice in recover("undelete", other, "--from", vault).stderr
+    done = recover("undelete", other, "--from", vault)
+    assert done.returncode == 1 and advice in done.stderr
     assert len(Vault(str(vault)).shares()) == 1 and c.select().one("EXISTS").number == 1
     assert advice not in recover("undelete", node, "--from", vault).stderr
     assert c.select().one("EXISTS").number == 2

@@ -140,7 +140,10 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
             raise
         raise Trouble("%s; %s" % (e, advice)) from e
     if not (found.is_sure and backups.there()) and (advice := backups.advice(name)):
-        say("%s: to search further, %s" % (name, advice))
+        if found.is_sure:
+            say("%s: to search further, %s" % (name, advice))
+        else:
+            reviving.result.problems.append("to search further, " + advice)
     tell_places(name, found.places, lambda *what: restore_command(options, name, *what))
     return found
 
