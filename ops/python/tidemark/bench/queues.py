@@ -39,7 +39,7 @@ def parse_options(o: argparse.Namespace) -> tuple[list[str], list[int]]:
 
 def measure(queues: list[Queue], count: int, o: argparse.Namespace) -> dict[Queue, Json]:
     """The queues take turns, so that they share the machine's changes of speed. The workers' first
-    jobs follow the maintenance, because a server evicts a queue that is unused for so long."""
+    jobs follow the maintenance, during which a server evicts the unused queue."""
     totals = {queue: Counter[str]() for queue in queues}
     lengths = [queue.length() for queue in queues]
     for queue in queues:
