@@ -1,16 +1,13 @@
 #include "storage/bodies/bulk_sweep.h"
 
 #include "storage/base/crash_point.h"
-#include "storage/base/direct_write.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
 #include "storage/bodies/bulk_adopt.h"
-#include "storage/bodies/bulk_census.h"
-#include "storage/bodies/bulk_mover.h"
-#include "storage/bodies/kv_bulk_private.h"
+#include "storage/bodies/bulk_sweep_private.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -18,69 +15,11 @@
 #include <string.h>
 
 enum {
-	STEP_PLACES = 20000,  /* looked at in one step, */
-	STEP_BYTES = 4 << 20, /* or moved */
 	PLACE_COST_BYTES = 64,
 	SCARCE_FILES = 4,
 	STEPS_FIRST = 10,
 	STEPS_BETWEEN = 300, /* passes, */
 	MANY_CHUNKS = 512,   /* ... unless more were deleted */
-};
-
-struct counted {
-	struct file_usage use;
-	bool is_counted;       /* the pass reads its places; otherwise `use` has estimates */
-	bool is_too_short;     /* for one of its places */
-	uint64_t proven;       /* the part of the live bytes that is certain to be in the file */
-	uint64_t gaps;         /* zeros between the proven chunks and the next page boundaries */
-	bool is_packed;        /* it is compressed, or an older release wrote it without gaps */
-	bool is_erased;        /* it had nothing to erase at some time during the current erasure */
-	int error;             /* of a read or a trim that can be tried again */
-	struct buf kept;       /* struct bulk_place: the unreadable chunks of a file that moves */
-	uint64_t trimmed_live; /* the live bytes when the file was last trimmed; 0: never */
-	bool moves;            /* out of it, whatever is left */
-	bool waits;            /* ... when the log needs it no more */
-	uint64_t empty_since;  /* bulk_now(); 0: it is not, as far as we know */
-};
-
-struct bulk_sweep {
-	/* Fixed. */
-	struct kv_bulk *k;
-
-	/* Shared. */
-	_Atomic bool is_requested, has_new_places, hurries, expects_deletions, lacks_room;
-	_Atomic uint64_t deleted; /* since the last pass began: chunks, about */
-	_Atomic uint64_t noted_copy;
-
-	pthread_mutex_t lock; /* protects the rest */
-	uint32_t epoch;       /* of state/, to which `files` applies */
-	unsigned steps;       /* since the last pass */
-	bool is_due;          /* the next step begins a pass */
-	bool must_retry;      /* the last pass has left work undone */
-	bool empties_landing;
-	uint64_t copy;         /* see bulk_sweep_note_copy() */
-	uint64_t pinned_bytes; /* of the files that were removed while it has existed */
-
-	/* The last files that the current erasure covers; 0: none. */
-	uint32_t last_erased_landing, last_erased_compressed;
-	struct partition_set spared;
-
-	/* A pass. */
-	struct counted *files; /* ascending */
-	size_t count;
-	bool passing;
-	enum census_scope scope;
-	struct bulk_census *census;
-	struct bulk_mover *mover;
-	uint64_t places;              /* that it has read */
-	bool lacks_chunks;            /* a place is lost, or outside of all files */
-	struct partition_set lacking; /* where that is so, or a chunk is unreadable */
-	uint64_t room;                /* for what is moved next */
-
-	/* A step. */
-	unsigned seen;
-	size_t moved, verified; /* bytes */
-	struct buf value;
 };
 
 struct bulk_sweep *bulk_sweep_new(struct kv *kv)
@@ -158,8 +97,7 @@ static void give_up_pass(struct bulk_sweep *s)
 	s->must_retry = true;
 }
 
-/* What state/ has said may be undone. */
-static void start_over(struct bulk_sweep *s)
+void sweep_start_over(struct bulk_sweep *s)
 {
 	give_up_pass(s);
 	for (size_t i = 0; i < s->count; i++)
@@ -167,21 +105,7 @@ static void start_over(struct bulk_sweep *s)
 	s->epoch = kv_epoch(s->k->state);
 }
 
-/* ---- counting and moving ---- */
-
-static int file_compare(const void *number, const void *counted)
-{
-	uint32_t a = *(const uint32_t *)number;
-	uint32_t b = ((const struct counted *)counted)->use.file.number;
-
-	return a < b ? -1 : a > b;
-}
-
-static struct counted *counted_of(const struct bulk_sweep *s, uint32_t file)
-{
-	return s->count == 0 ? NULL
-			     : bsearch(&file, s->files, s->count, sizeof(*s->files), file_compare);
-}
+/* ---- the start of a pass ---- */
 
 static bool is_erasing(const struct bulk_sweep *s)
 {
@@ -234,7 +158,7 @@ static int begin(struct bulk_sweep *s)
 	struct counted *files = mem_zalloc(count, sizeof(*files));
 
 	for (size_t i = 0; i < count; i++) {
-		const struct counted *before = counted_of(s, now[i].number);
+		const struct counted *before = sweep_file(s, now[i].number);
 
 		files[i].use.file = now[i];
 		files[i].is_packed = bulk_is_compressed(now[i].number);
@@ -257,136 +181,6 @@ static int begin(struct bulk_sweep *s)
 	s->places = 0;
 	memset(&s->lacking, 0, sizeof(s->lacking));
 	return OK;
-}
-
-static bool awaits_erasure(const struct bulk_sweep *s, const struct counted *c)
-{
-	uint32_t file = c->use.file.number;
-
-	return !c->is_erased &&
-	       bulk_file_number(file) <= (bulk_is_compressed(file) ? s->last_erased_compressed
-								   : s->last_erased_landing);
-}
-
-/* Returns true if a place in this file may cover the bytes of a chunk that has to be erased. No
- * release has reused the number of a compressed file. */
-static bool needs_proof(const struct bulk_sweep *s, const struct counted *c)
-{
-	return awaits_erasure(s, c) &&
-	       c->use.file.number <= atomic_load(&s->k->ledger.last_ambiguous);
-}
-
-static int read_chunk(struct bulk_sweep *s, const struct bulk_place *p)
-{
-	buf_reset(&s->value);
-	buf_reserve(&s->value, p->bytes);
-	s->value.bytes = p->bytes;
-	return bulk_read(s->k->bulk, p, s->value.at);
-}
-
-/* An unreadable chunk keeps its place even if its bytes have to go, so that it comes back with an
- * intact copy of the file. Returns like move(). */
-static int keep_unreadable(struct bulk_sweep *s, struct counted *c, struct span key,
-			   const struct bulk_place *p, int error)
-{
-	struct kv_bulk *k = s->k;
-
-	s->verified += p->bytes;
-	/* A later put may have replaced the chunk. */
-	if (k->state->ops->get(k->state, NULL, KV_BODY, key, &s->value) == OK) {
-		int rc = bulk_move_into_row(&k->kv, key, p, buf_span(&s->value));
-
-		return rc < 0 ? rc : 1;
-	}
-	if (error != ERR_NO_MEMORY && k->on_damage != NULL)
-		k->on_damage(k->damage_data, key);
-	partition_set_add(&s->lacking, be16_get((const uint8_t *)key.at));
-	if (error == ERR_CORRUPT && needs_proof(s, c))
-		return 1;
-	/* A trim drops the sectors that it cannot read, although the error may pass. */
-	if (error == ERR_NO_MEMORY || (error != ERR_CORRUPT && !awaits_erasure(s, c)))
-		c->error = error;
-	buf_put(&c->kept, p, sizeof(*p));
-	return 0;
-}
-
-/* Returns 1 if the chunk no longer needs the file once the mover has committed, 0 if it does, or
- * the error of a write. */
-static int move(struct bulk_sweep *s, struct counted *c, struct span key,
-		const struct bulk_place *p)
-{
-	struct kv_bulk *k = s->k;
-	bool compresses = bulk_compresses(k->bulk);
-	bool is_record = compresses && bulk_is_compressed(p->file);
-	int rc = is_record ? bulk_read_record(k->bulk, key, p, &s->value) : read_chunk(s, p);
-
-	if (rc < 0)
-		return keep_unreadable(s, c, key, p, rc);
-	s->moved += s->value.bytes;
-	if (is_record)
-		rc = bulk_mover_add_record(s->mover, key, buf_span(&s->value), p);
-	else if (compresses)
-		rc = bulk_mover_add(s->mover, key, buf_span(&s->value),
-				    &(struct chunk_origin){ ORIGIN_PLACE, *p });
-	else
-		rc = bulk_move_into_row(&k->kv, key, p, buf_span(&s->value));
-	return rc < 0 ? rc : 1;
-}
-
-static bool is_proven(struct bulk_sweep *s, const struct counted *c, const struct bulk_place *p)
-{
-	if (c->moves || bulk_place_end(p) > c->use.file.bytes)
-		return false;
-	if (!needs_proof(s, c) || !c->use.file.settled)
-		return true;
-	s->verified += p->bytes;
-	return read_chunk(s, p) == OK;
-}
-
-static void count_live(struct bulk_sweep *s, struct counted *c, const struct bulk_place *p)
-{
-	c->use.live_bytes += bulk_place_extent(p);
-	c->is_packed = c->is_packed || direct_gap(p->at) != 0;
-	if (is_proven(s, c, p)) {
-		c->proven += bulk_place_extent(p);
-		c->gaps += direct_gap(p->bytes);
-	}
-}
-
-static bool is_step_full(const struct bulk_sweep *s)
-{
-	return s->seen == STEP_PLACES ||
-	       s->moved + s->verified >= TEST_BOUND("TIDEMARK_BULK_STEP_BYTES", STEP_BYTES);
-}
-
-static int look(void *data, struct span key, const struct bulk_place *p)
-{
-	struct bulk_sweep *s = data;
-
-	if (key.bytes < sizeof(uint16_t))
-		return ERR_CORRUPT;
-	uint16_t partition = be16_get((const uint8_t *)key.at);
-	struct counted *c = counted_of(s, p->file);
-	int rc = c != NULL && c->moves ? move(s, c, key, p) : 0;
-
-	if (rc < 0)
-		return rc;
-	if (c != NULL && rc == 0) {
-		assert(c->is_counted);
-		c->use.partition = partition;
-		if (c->trimmed_live > 0)
-			partition_set_add(&s->lacking, partition);
-		count_live(s, c, p);
-	}
-	if (c != NULL && bulk_place_end(p) > c->use.file.bytes)
-		c->is_too_short = true;
-	if ((c == NULL || c->is_too_short) && !bulk_holds(s->k->bulk, p)) {
-		s->lacks_chunks = true;
-		partition_set_add(&s->lacking, partition);
-	}
-	s->seen++;
-	s->places++;
-	return is_step_full(s);
 }
 
 /* ---- the end of a pass ---- */
@@ -629,7 +423,7 @@ static void follow_copy(struct bulk_sweep *s)
 	s->pinned_bytes = 0;
 }
 
-static int take_step(struct bulk_sweep *s)
+int sweep_take_step(struct bulk_sweep *s)
 {
 	struct kv *state = s->k->state;
 
@@ -637,12 +431,12 @@ static int take_step(struct bulk_sweep *s)
 	s->moved = s->verified = 0;
 	follow_copy(s);
 	if (kv_bulk_is_in_doubt(s->k)) {
-		start_over(s);
+		sweep_start_over(s);
 		return ERR_CORRUPT;
 	}
 	if (kv_epoch(state) != s->epoch) {
 		s->is_due = s->is_due || s->passing;
-		start_over(s);
+		sweep_start_over(s);
 	}
 	if (!s->passing) {
 		remove_empty(s);
@@ -652,7 +446,7 @@ static int take_step(struct bulk_sweep *s)
 	int rc = s->passing ? OK : begin(s);
 
 	if (rc == OK)
-		rc = bulk_census_step(s->census, look, s);
+		rc = bulk_census_step(s->census, sweep_visit, s);
 	if (rc == OK)
 		rc = end(s);
 	if (rc < 0) {
@@ -669,7 +463,7 @@ int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes)
 	struct bulk_sweep *s = bulk_of(kv)->sweep;
 
 	pthread_mutex_lock(&s->lock);
-	int rc = take_step(s);
+	int rc = sweep_take_step(s);
 
 	if (rc == OK)
 		rc = s->passing || s->is_due;
@@ -694,82 +488,4 @@ bool bulk_sweep_compress(struct kv *kv)
 	s->empties_landing = s->is_due = true;
 	pthread_mutex_unlock(&s->lock);
 	return true;
-}
-
-/* ---- erasure ---- */
-
-/* Returns 0 if no file is left, 1 if another pass makes progress, or the reason for waiting. */
-static int erasure_outlook(const struct bulk_sweep *s)
-{
-	int rc = 0;
-
-	for (size_t i = 0; i < s->count; i++) {
-		const struct counted *c = &s->files[i];
-
-		if (!awaits_erasure(s, c))
-			continue;
-		if (c->error < 0)
-			rc = c->error;
-		else if (c->empty_since != 0)
-			rc = ERR_BUSY;
-		else if (!c->use.file.settled)
-			rc = ERR_WOULD_WAIT;
-		else if (!c->moves && !s->is_due)
-			rc = s->pinned_bytes > 0 ? ERR_BUSY : ERR_NO_SPACE;
-		else
-			return 1;
-	}
-	return rc;
-}
-
-/* Counts from before the start prove nothing. A compressed file that is created later cannot get a
- * chunk that is deleted already. */
-static void begin_erasure(struct bulk_sweep *s, struct bulk_erasure *e)
-{
-	start_over(s);
-	for (size_t i = 0; i < s->count; i++)
-		s->files[i].is_erased = false;
-	s->last_erased_landing = e->last_file;
-	s->last_erased_compressed = bulk_highest(s->k->bulk);
-	s->spared = e->spared;
-	e->is_begun = true;
-}
-
-static int take_erasure_step(struct bulk_sweep *s, struct bulk_erasure *e)
-{
-	if (!e->is_begun)
-		begin_erasure(s, e);
-	/* Another pass would read all places again, and could not end the wait. */
-	if (!s->passing && (erasure_outlook(s) != ERR_BUSY || kv_epoch(s->k->state) != s->epoch))
-		s->is_due = true;
-	int rc = take_step(s);
-
-	e->written_bytes = s->moved + s->verified;
-	if (kv_bulk_is_in_doubt(s->k)) {
-		start_over(s);
-		return ERR_CORRUPT;
-	}
-	if (rc < 0 || s->passing)
-		return rc < 0 ? rc : 1;
-	rc = erasure_outlook(s);
-	if (rc != 0)
-		return rc;
-	s->last_erased_landing = s->last_erased_compressed = 0;
-	atomic_store(&s->k->ledger.last_ambiguous, 0); /* each file was verified or emptied */
-	e->lacking = s->lacking;
-	if (s->must_retry)
-		bulk_sweep_request(s);
-	return 0;
-}
-
-int bulk_sweep_erase(struct kv *kv, struct bulk_erasure *e)
-{
-	struct kv_bulk *k = bulk_of(kv);
-
-	bulk_ledger_save(&k->ledger, k->state, k->bulk);
-	pthread_mutex_lock(&k->sweep->lock);
-	int rc = take_erasure_step(k->sweep, e);
-
-	pthread_mutex_unlock(&k->sweep->lock);
-	return kv_bulk_note_erasure(k, rc);
 }
