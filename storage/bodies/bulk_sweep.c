@@ -194,6 +194,17 @@ static bool has_nothing_to_erase(const struct bulk_sweep *s, const struct counte
 	       c->use.live_bytes > 0;
 }
 
+/* A request to compress remains while the disk is too full for it. */
+static void defer_compression(struct bulk_sweep *s, bool is_scarce)
+{
+	bool defers = s->empties_landing && is_scarce;
+
+	if (defers && !s->awaits_space)
+		log_info("large messages stay uncompressed until more disk space is free",
+			 LOG_U64("free_bytes", bulk_free_bytes(s->k->bulk)));
+	s->awaits_space = defers;
+}
+
 static void choose_files(struct bulk_sweep *s)
 {
 	const struct choice_rules rules = {
@@ -213,6 +224,7 @@ static void choose_files(struct bulk_sweep *s)
 		files[i] = &c->use;
 	}
 	bulk_choose(&rules, files, s->count);
+	defer_compression(s, rules.is_scarce);
 }
 
 /* Other moves would delay an erasure, unless it needs the space that they free. */
@@ -300,7 +312,7 @@ static int end(struct bulk_sweep *s)
 		some_empty = some_empty || is_empty(&s->files[i]);
 		s->must_retry = s->must_retry || s->files[i].error == ERR_NO_MEMORY;
 	}
-	s->empties_landing = s->empties_landing && (s->is_due || s->must_retry);
+	s->empties_landing = s->empties_landing && (s->is_due || s->must_retry || s->awaits_space);
 	if ((some_empty || has_counts) && !mistake_active("bodies-removed-unflushed"))
 		rc = kv_flush_since(s->k->state, s->epoch); /* BU2 */
 	for (size_t i = 0; some_empty && rc == OK && i < s->count; i++)
@@ -405,7 +417,8 @@ static bool is_pass_due(struct bulk_sweep *s)
 		return true;
 	if (++s->steps < STEPS_FIRST)
 		return false;
-	return atomic_load(&s->is_requested) || (has_changed && deleted > MANY_CHUNKS) ||
+	return atomic_load(&s->is_requested) || (s->awaits_space && !is_space_scarce(s)) ||
+	       (has_changed && deleted > MANY_CHUNKS) ||
 	       (atomic_load(&s->hurries) && (deleted > 0 || s->must_retry)) ||
 	       (s->steps >= TEST_BOUND("TIDEMARK_SWEEP_STEPS", STEPS_BETWEEN) &&
 		(has_changed || s->must_retry || may_complete_index(s) ||
@@ -477,15 +490,12 @@ void bulk_sweep_note_copy(struct kv *kv, uint64_t copy)
 	atomic_store(&bulk_of(kv)->sweep->noted_copy, copy);
 }
 
-bool bulk_sweep_compress(struct kv *kv)
+void bulk_sweep_compress(struct kv *kv)
 {
 	struct bulk_sweep *s = bulk_of(kv)->sweep;
 
 	assert(bulk_compresses(s->k->bulk));
-	if (is_space_scarce(s))
-		return false;
 	pthread_mutex_lock(&s->lock);
 	s->empties_landing = s->is_due = true;
 	pthread_mutex_unlock(&s->lock);
-	return true;
 }

@@ -31,9 +31,9 @@ int bulk_sweep_step(struct kv *kv, uint64_t *ret_bytes);
 /* While a backup's copy links the files, a move frees nothing, so all moves together get only part
  * of the free space. `copy` is 0 if there is none, and differs for each one. Never blocks. */
 void bulk_sweep_note_copy(struct kv *kv, uint64_t copy);
-/* Makes the next steps empty all settled landing files, or returns false if the disk is too full
- * for that. bulk_compresses() must be true. */
-bool bulk_sweep_compress(struct kv *kv);
+/* Makes the next steps empty all settled landing files, as soon as the disk has space for that.
+ * bulk_compresses() must be true. */
+void bulk_sweep_compress(struct kv *kv);
 
 /* The progress of an erasure. The caller sets the first two fields, and zeroes the others. */
 struct bulk_erasure {

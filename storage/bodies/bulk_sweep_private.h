@@ -43,6 +43,7 @@ struct bulk_sweep {
 	bool is_due;          /* the next step begins a pass */
 	bool must_retry;      /* the last pass has left work undone */
 	bool empties_landing;
+	bool awaits_space;     /* to empty the landing files */
 	uint64_t copy;         /* see bulk_sweep_note_copy() */
 	uint64_t pinned_bytes; /* of the files that were removed while it has existed */
 

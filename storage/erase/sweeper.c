@@ -46,7 +46,6 @@ struct sweeper {
 	bool is_sweeping;
 	struct unchanged open_bytes, has_pinned, has_backlog;
 	uint64_t offered_bytes; /* the settled landing files at the last attempt */
-	bool backlog_lacks_space;
 
 	struct bulk_convert *conversion;
 	uint64_t next_conversion_ms;
@@ -108,17 +107,6 @@ static void release_log(struct sweeper *s)
 	(void)flusher_flush_now(s->o.db->flusher, true);
 }
 
-static void offer_backlog(struct sweeper *s, uint64_t bytes)
-{
-	bool lacks_space = !bulk_sweep_compress(s->o.db->state_kv);
-
-	if (lacks_space && !s->backlog_lacks_space)
-		log_info("large messages stay uncompressed until more disk space is free",
-			 LOG_U64("free_bytes", bulk_free_bytes(s->o.db->bulk)));
-	s->backlog_lacks_space = lacks_space;
-	s->offered_bytes = lacks_space ? 0 : bytes;
-}
-
 static void tend_landing_files(struct sweeper *s, uint64_t now_ms)
 {
 	struct db *db = s->o.db;
@@ -137,8 +125,10 @@ static void tend_landing_files(struct sweeper *s, uint64_t now_ms)
 	if (!has_backlog)
 		s->offered_bytes = 0;
 	if (is_overdue(&s->has_backlog, has_backlog, now_ms,
-		       delay_ms() * (is_stuck ? STUCK_DELAYS : 1)))
-		offer_backlog(s, t.settled_landing_bytes);
+		       delay_ms() * (is_stuck ? STUCK_DELAYS : 1))) {
+		bulk_sweep_compress(db->state_kv);
+		s->offered_bytes = t.settled_landing_bytes;
+	}
 }
 
 /* ---- the conversion ---- */

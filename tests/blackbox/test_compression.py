@@ -38,6 +38,17 @@ def node():
     server.remove()
 
 
+@pytest.fixture
+def disk(node):
+    try:
+        small = disks.SmallDisk(node.data)
+    except OSError as e:
+        pytest.skip("cannot mount a tmpfs: %s" % e)
+    yield small
+    node.kill()
+    small.end()
+
+
 def restart(node, env):
     assert node.stop() == 0, node.log_tail()
     node.env = {**node.usual_env, **env}
@@ -194,72 +205,56 @@ def test_the_conversion_continues_while_a_routine_erasure_waits_for_the_log(node
 
 
 @pytest.mark.slow
-def test_the_conversion_asks_for_space_and_needs_less_than_its_result(node):
+def test_the_conversion_asks_for_space_and_needs_less_than_its_result(node, disk):
     """The disk is 85 % full, and a blob file takes half of its free space."""
     disk_bytes, filler = 220 << 20, os.path.join(node.data, "filler")
-    try:
-        disk = disks.SmallDisk(node.data)
-    except OSError as e:
-        pytest.skip("cannot mount a tmpfs: %s" % e)
 
     def leave_free(size):
         with open(filler, "ab") as f:
             size = f.tell() + shutil.disk_usage(node.data).free - size
             f.truncate(size)
             os.posix_fallocate(f.fileno(), 0, size)
-    try:
-        node.extra += "search: {index: false}\nerasure: {rate: 1G}\n"
-        del node.args[-2:]  # --collect-after; an upload may take longer than a second
-        restart(node, {**AS_RELEASED, "TIDEMARK_BULK_FILE_BYTES": str(4000 << 20)})
-        mails = [[random_mail(node.rng, 3_000_000) for _ in range(10)] for _ in range(2)]
-        names = [fill(node, i, mails[i]) for i in range(2)]
-        restart(node, node.env)
-        await_compression(node.admin)
-        assert node.stop() == 0
-        os.remove(os.path.join(node.data, "reserve"))
-        in_state = bytes_in(node.data, "state/*")
-        disk.mount("remount,size=%d" % disk_bytes)
-        restart(node, NEVER)
-        wait_until(lambda: bytes_in(node.data, "reserve"))
-        leave_free(disk_bytes // 14)
-        restart(node, SOON)
-        node.wait_log(STALLED, LIMIT)
-        leave_free(disk_bytes * 15 // 100)
-        node.wait_log(CONVERTED, 2 * LIMIT)
-        assert sum(STALLED in line for line in node.logs) == 1
-        assert bytes_in(node.data, "bulk/*") > disk_bytes * 0.15
-        assert bytes_in(node.data, "state/*") < in_state / 20
-        assert not [line for line in node.logs if "level=error" in line]
-        assert [stored(node, name) for name in names] == mails
-    finally:
-        node.kill()
-        disk.end()
+    node.extra += "search: {index: false}\nerasure: {rate: 1G}\n"
+    del node.args[-2:]  # --collect-after; an upload may take longer than a second
+    restart(node, {**AS_RELEASED, "TIDEMARK_BULK_FILE_BYTES": str(4000 << 20)})
+    mails = [[random_mail(node.rng, 3_000_000) for _ in range(10)] for _ in range(2)]
+    names = [fill(node, i, mails[i]) for i in range(2)]
+    restart(node, node.env)
+    await_compression(node.admin)
+    assert node.stop() == 0
+    os.remove(os.path.join(node.data, "reserve"))
+    in_state = bytes_in(node.data, "state/*")
+    disk.mount("remount,size=%d" % disk_bytes)
+    restart(node, NEVER)
+    wait_until(lambda: bytes_in(node.data, "reserve"))
+    leave_free(disk_bytes // 14)
+    restart(node, SOON)
+    node.wait_log(STALLED, LIMIT)
+    leave_free(disk_bytes * 15 // 100)
+    node.wait_log(CONVERTED, 2 * LIMIT)
+    assert sum(STALLED in line for line in node.logs) == 1
+    assert bytes_in(node.data, "bulk/*") > disk_bytes * 0.15
+    assert bytes_in(node.data, "state/*") < in_state / 20
+    assert not [line for line in node.logs if "level=error" in line]
+    assert [stored(node, name) for name in names] == mails
 
 
 @pytest.mark.slow
-def test_compression_resumes_when_space_returns(node):
+def test_compression_resumes_when_space_returns(node, disk):
     """A file that could not be emptied for another reason is tried again after 60 delays."""
-    try:
-        disk = disks.SmallDisk(node.data)
-    except OSError as e:
-        pytest.skip("cannot mount a tmpfs: %s" % e)
-    try:
-        restart(node, NEVER)
-        mails = wordy_mails(node, 12)
-        name = fill(node, 0, mails)
-        assert node.stop() == 0
-        os.remove(os.path.join(node.data, "reserve"))
-        disk.mount("remount,size=%d" % (shutil.disk_usage(node.data).used + (32 << 20)))
-        with open(os.path.join(node.data, "filler"), "wb") as f:
-            f.write(bytes(20 << 20))
-        restart(node, {**SOON, "TIDEMARK_COMPRESS_SECONDS": str(LIMIT // 60 + 1)})
-        node.wait_log("large messages stay uncompressed", LIMIT)
-        disk.mount("remount,size=1g")
-        await_compression(node.admin)
-        assert stored(node, name) == mails
-    finally:
-        node.kill()
-        disk.end()
+    restart(node, NEVER)
+    mails = wordy_mails(node, 12)
+    name = fill(node, 0, mails)
+    assert node.stop() == 0
+    os.remove(os.path.join(node.data, "reserve"))
+    disk.mount("remount,size=%d" % (shutil.disk_usage(node.data).used + (32 << 20)))
+    with open(os.path.join(node.data, "filler"), "wb") as f:
+        f.write(bytes(20 << 20))
+    restart(node, {**SOON, "TIDEMARK_COMPRESS_SECONDS": str(LIMIT // 60 + 1)})
+    node.wait_log("large messages stay uncompressed", LIMIT)
+    disk.mount("remount,size=1g")
+    await_compression(node.admin)
+    assert stored(node, name) == mails
 
 
 @pytest.mark.slow
