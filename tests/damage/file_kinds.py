@@ -117,8 +117,9 @@ ROWS = [
         one_node="The standalone server of the tests has neither etcd nor a console."),
     Row("addresses", ("addresses",), one_node=CLUSTER_ONLY, prepare="use_host_name",
         overrides={"older": "The tests have only one address."}),
+    Row("covered", ("covered",), one_node=CLUSTER_ONLY),
 
-    Row("progress", ("scrub", "copied", "covered", "erasure", "erasure-partitions")),
+    Row("progress", ("scrub", "copied", "erasure", "erasure-partitions")),
     Row("constants", ("state/IDENTITY", "state/OPTIONS-*", "words/IDENTITY", "words/OPTIONS-*",
                       "secret", "admin-token", "lock", "reserve", "backup-directories"),
         overrides={"older": "An older copy has the same meaning."}),
