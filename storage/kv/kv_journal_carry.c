@@ -152,10 +152,11 @@ int journal_renew(struct kv *kv, uint32_t last)
 		return rc;
 	journal_set_aside(k);
 	const struct segment *oldest = &k->segments[0], *newest = &k->segments[k->count - 1];
+	const bool is_last_step = oldest->file.number > last;
 
-	if (oldest->file.number > last && newest->file.oldest >= oldest->file.number)
+	if (is_last_step && newest->file.oldest >= oldest->file.number)
 		return OK;
-	if (newest->file.number <= last || oldest->file.number > last) {
+	if (is_last_step || newest->file.number <= last) {
 		rc = journal_segment_begin(k);
 	} else if (oldest->bytes > 0) { /* otherwise it waits for a reader (KJ3) */
 		if (!k->carrying)
@@ -168,5 +169,6 @@ int journal_renew(struct kv *kv, uint32_t last)
 	}
 	if (rc < 0 && rc != ERR_NO_SPACE)
 		k->failed = rc;
-	return rc < 0 ? rc : 1;
+	/* On a nearly full disk, journal_tidy() would outdate the header before each further call. */
+	return rc < 0 ? rc : !is_last_step;
 }

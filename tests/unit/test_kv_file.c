@@ -115,8 +115,10 @@ START_TEST(log_segments_and_their_renewal)
 	ck_assert_uint_eq(flip_all_files(kv), 1U << KV_FILE_SEGMENT);
 	ck_assert_uint_eq(kv_files(kv, &files), 1);
 	flip_bit(files, JOURNAL_HEADER_BYTES + 40); /* a row that has been overwritten */
-	while ((rc = kv_renew(kv, (uint32_t)files->number)) == 1)
-		continue;
+	for (unsigned steps = 0; (rc = kv_renew(kv, (uint32_t)files->number)) == 1; steps++) {
+		ck_assert_uint_lt(steps, 100);
+		(void)kv_tidy(kv, _i == 1); /* as on a nearly full disk */
+	}
 	ck_assert_int_eq(rc, OK);
 	kv_close(&kv);
 	ck_assert_int_eq(kv_journal_open(&o, &kv, &why), OK);
@@ -147,7 +149,7 @@ int main(void)
 	tcase_set_timeout(c, 300);
 	tcase_add_checked_fixture(c, make_directory, remove_directory);
 	tcase_add_test(c, rocksdb_files);
-	tcase_add_test(c, log_segments_and_their_renewal);
+	tcase_add_loop_test(c, log_segments_and_their_renewal, 0, 2);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
 
