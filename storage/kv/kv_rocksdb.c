@@ -350,7 +350,7 @@ static bool rocks_is_damaged(struct kv *kv)
 	return damaged;
 }
 
-static int rocks_replace(struct kv *kv, struct kv **with)
+static int switch_instance(struct kv *kv, struct kv **with, bool has_all_rows)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv), *next = kv_rocks_of(*with);
 	struct rocks *old = atomic_load(&k->now), *r = atomic_load(&next->now);
@@ -365,10 +365,11 @@ static int rocks_replace(struct kv *kv, struct kv **with)
 	if (rc < 0)
 		return rc;
 	/* What stands at next->dir now goes when nobody reads it any more. */
-	(void)snprintf(away, sizeof(away), "%s.gone-%u", k->dir, old->epoch);
+	(void)snprintf(away, sizeof(away), "%s.gone-%u", k->dir, old->number);
 	if (file_rename(next->dir, away) < 0)
 		(void)snprintf(away, sizeof(away), "%s", next->dir);
-	r->epoch = old->epoch + 1;
+	r->number = old->number + 1;
+	r->epoch = has_all_rows ? old->epoch : old->epoch + 1;
 	atomic_store(&k->now, r);
 	atomic_store(&next->now, NULL);
 	k->collects = 0;
@@ -383,6 +384,12 @@ static int rocks_replace(struct kv *kv, struct kv **with)
 	return OK;
 }
 
+static int rocks_replace(struct kv *kv, struct kv **with)
+{
+	return switch_instance(kv, with, false);
+}
+
+/* The epoch stays, or each erasure would discard the snapshots that are being received. */
 static int rocks_new_manifest(struct kv *kv)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
@@ -395,7 +402,7 @@ static int rocks_new_manifest(struct kv *kv)
 		return written(k, r, rc);
 	rc = rocks_reopen(kv, &next);
 	if (rc == OK)
-		rc = rocks_replace(kv, &next);
+		rc = switch_instance(kv, &next, true);
 	if (rc < 0) {
 		kv_close(&next);
 		(void)snprintf(dir, sizeof(dir), "%s.new", k->dir);

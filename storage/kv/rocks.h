@@ -57,7 +57,8 @@ struct rocks {
 	bool is_read_only;
 
 	/* Set before others see it. */
-	uint32_t epoch; /* kv_epoch() */
+	uint32_t number; /* among the instances of its store */
+	uint32_t epoch;  /* kv_epoch() */
 
 	/* Shared. */
 	_Atomic uint32_t users;

@@ -187,7 +187,7 @@ static struct rocks *rocks_new(const struct rocks_options *o)
 	r->dir_fd = -1;
 	r->still = o->still;
 	r->is_read_only = o->access == ROCKS_READ;
-	r->epoch = 1;
+	r->number = r->epoch = 1;
 	pthread_mutex_init(&r->lock, NULL);
 	pthread_condattr_init(&attr);
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);

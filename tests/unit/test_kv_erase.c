@@ -129,7 +129,10 @@ START_TEST(a_rebuilt_store_is_erased_again)
 	write_and_delete_secret(rebuilt);
 	ck_assert_int_eq(kv_erase(kv, &e), ERR_CORRUPT);
 	ck_assert_int_eq(kv_replace(kv, &rebuilt), OK);
+	uint32_t epoch = kv_epoch(kv);
+
 	ck_assert_int_eq(kv_new_manifest(kv), OK);
+	ck_assert_int_eq(kv_flush_since(kv, epoch), OK); /* so snapshots can continue */
 	while (rocks_unburied() > 0)
 		g_usleep(1000);
 	kv_close(&kv);
