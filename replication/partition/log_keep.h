@@ -15,7 +15,7 @@ struct log_keep {
 	uint64_t steps[LOG_KEEP_STEPS]; /* seqs, ascending; `bytes / LOG_KEEP_STEPS` lie between */
 	unsigned count;
 	size_t since; /* the last step */
-	uint64_t added_ms;
+	uint64_t started_ms, added_ms;
 	uint64_t releases; /* eraser_log_releases() when the partition last looked */
 	log_seq released;  /* the last entry that it had applied when that number changed */
 	log_seq shared;    /* the last one that it had applied while no replica was absent */

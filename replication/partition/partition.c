@@ -185,7 +185,8 @@ void partition_start(struct partition *p, struct partition_start *s)
 	p->begin = s->begin;
 	p->begin_at = s->applied;
 	p->truncated = s->begin ? s->applied.seq : s->log_base;
-	p->keep = (struct log_keep){ .added_ms = owner_now_ms(p->owner) };
+	p->keep = (struct log_keep){ .started_ms = owner_now_ms(p->owner),
+				     .added_ms = owner_now_ms(p->owner) };
 	p->fresh = true;
 	fill_tail(p, s);
 	partition_start_replica(p, &(struct replica_start){

@@ -53,7 +53,9 @@ static bool awaits_replica(const struct partition *p)
 		return false;
 	uint64_t seconds = TEST_BOUND("TIDEMARK_ABSENT_REPLICA_SECONDS", LOG_KEEP_SECONDS);
 
-	return owner_now_ms(p->owner) < p->replica.adopted_ms + seconds * 1000;
+	/* After a start, it is unknown when an unchanged configuration was adopted. */
+	return owner_now_ms(p->owner) <
+	       MAX(p->replica.adopted_ms, p->keep.started_ms) + seconds * 1000;
 }
 
 /* Returns the last entry that need not be retained for other replicas. A learner gets the usual log

@@ -112,6 +112,24 @@ def test_more_log_is_retained_only_while_a_replica_is_absent(make_cluster):
 
 
 @pytest.mark.slow
+def test_a_restarted_follower_retains_the_log_for_an_absent_replica(make_cluster):
+    """The machine has been up for longer than the log is retained."""
+    seconds = int(time.clock_gettime(time.CLOCK_BOOTTIME))
+    cluster = make_cluster(partitions=32, env={
+        "TIDEMARK_UNFLUSHED_SECONDS": "1", "TIDEMARK_BULK_FILE_BYTES": "1000000",
+        "TIDEMARK_ABSENT_REPLICA_SECONDS": str(seconds)})
+    a = cluster.account(owner=1)
+    cluster.ops("stop", "--node", 3)
+    append_all(cluster.connect(1, a), [random_mail(random, 1000)])
+    cluster.kill(2)
+    cluster.start(2)
+    append_all(cluster.connect(1, a), [random_mail(random, 1000000) for _ in range(24)])
+    wait_until(lambda: cluster.admin(2).metrics()["tidemark_log_unflushed_bytes"] < 10000)
+    let_time_pass(2, "a partition truncates its log several times a second")
+    assert cluster.admin(2).metrics()["tidemark_log_retained_bytes"] > 20000000
+
+
+@pytest.mark.slow
 def test_a_node_warns_once_when_the_log_for_an_absent_one_is_dropped(make_cluster):
     if not with_hooks():
         pytest.skip("the binary has no adjustable bounds")
