@@ -218,7 +218,7 @@ static bool prepare_rows(struct puller *p, const Tm__SyncPoint *point, Tm__ReadS
 	const struct copied_partition *part = &p->copy->partitions[read->partition];
 
 	(void)point;
-	if (!is_transferring(part))
+	if (part->staging == NULL || part->staging->has_last_piece)
 		return false;
 	read->stream = part->staging->stream;
 	read->offset = part->staging->offset;
@@ -251,6 +251,35 @@ static int begin_transfers(struct standby_copy *c)
 	return rc == ERR_BUSY ? OK : rc;
 }
 
+/* Returns the number of snapshots for which it has taken a step, or an error. */
+static int verify_snapshots(struct standby_copy *c)
+{
+	int count = 0;
+
+	for (unsigned i = 0; i < c->count; i++) {
+		struct staging *s = c->partitions[i].staging;
+
+		if (s == NULL || !staging_is_verifying(s))
+			continue;
+		int rc = staging_verify(s);
+
+		if (rc < 0) {
+			standby_copy_need_snapshot(c, i);
+			return rc;
+		}
+		count++;
+	}
+	return count;
+}
+
+/* An erasure must not wait until the transfers can continue. */
+static void pause_snapshots(struct standby_copy *c)
+{
+	for (unsigned i = 0; i < c->count; i++)
+		if (c->partitions[i].staging != NULL && staging_pause(c->partitions[i].staging) < 0)
+			standby_copy_need_snapshot(c, i);
+}
+
 static int pull_snapshots(struct puller *p)
 {
 	static const struct read_kind rows = { TM__READ_STANDBY__KIND__ROWS, prepare_rows,
@@ -262,6 +291,10 @@ static int pull_snapshots(struct puller *p)
 		rc = begin_transfers(p->copy);
 		if (rc == OK)
 			rc = pull(p, &rows, NULL);
+		int steps = rc < 0 ? 0 : verify_snapshots(p->copy);
+
+		if (steps != 0)
+			rc = steps;
 	} while (rc > 0 && clock_boot_ms() < end_ms);
 	return MIN(rc, OK);
 }
@@ -446,6 +479,9 @@ int puller_round(struct puller *p)
 	if (rc != OK && rc != ERR_MISSING && p->problem[0] == '\0')
 		(void)g_snprintf(p->problem, sizeof(p->problem), "cannot store the changes: %s",
 				 err_name(rc));
+	if (rc != OK && rc != ERR_MISSING && p->eraser != NULL &&
+	    eraser_figures(p->eraser).is_running)
+		pause_snapshots(p->copy);
 	update_report(p);
 	return rc;
 }

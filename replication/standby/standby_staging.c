@@ -1,8 +1,10 @@
 #include "replication/standby/standby_staging.h"
 
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/bodies/bulk_mover.h"
 #include "storage/log/entry_group.h"
 #include "storage/state/cut.h"
 
@@ -62,24 +64,39 @@ static int apply_queued(struct staging *s)
 	return rc;
 }
 
-static int read_back(struct staging *s, uint64_t checksum)
+static int read_back(struct staging *s)
 {
 	const struct row_stream rows = { .state = s->db->state_kv, .p = s->sink.to };
+	uint64_t end =
+		s->verified.offset + TEST_BOUND("TIDEMARK_VERIFY_BYTES", SNAPSHOT_VERIFY_BYTES);
 	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
-	struct row_place at = { 0 };
-	int rc = row_sink_finish(&s->sink);
 	size_t bytes;
+	int rc = OK;
 
-	while (rc == OK && !row_place_is_end(&at))
-		rc = row_stream_next_whole(&rows, (struct chunk_substitute){ 0 }, &at, piece,
-					   &bytes);
+	while (rc == OK && !row_place_is_end(&s->verified) && s->verified.offset < end)
+		rc = row_stream_next_whole(&rows, (struct chunk_substitute){ 0 }, &s->verified,
+					   piece, &bytes);
 	free(piece);
-	return rc == OK && at.checksum != checksum ? ERR_CORRUPT : rc;
+	return rc;
+}
+
+int staging_verify(struct staging *s)
+{
+	assert(staging_is_verifying(s));
+	int rc = read_back(s);
+
+	if (rc < 0 || !row_place_is_end(&s->verified))
+		return rc;
+	if (s->verified.checksum != s->checksum)
+		return ERR_CORRUPT;
+	rc = row_sink_rescue(&s->sink, store_pgen(s->db->store, s->sink.to.partition));
+	s->is_received = rc == OK;
+	return rc < 0 ? rc : apply_queued(s);
 }
 
 int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer)
 {
-	assert(!s->is_received);
+	assert(!s->has_last_piece);
 	int rc = row_sink_put(&s->sink, span_of(answer->bytes.data, answer->bytes.len));
 
 	s->offset += answer->bytes.len;
@@ -87,11 +104,14 @@ int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer)
 		rc = row_sink_write(&s->sink);
 	if (rc < 0 || !answer->done)
 		return rc;
-	rc = read_back(s, answer->checksum);
-	if (rc == OK)
-		rc = row_sink_rescue(&s->sink, store_pgen(s->db->store, s->sink.to.partition));
-	s->is_received = rc == OK;
-	return rc < 0 ? rc : apply_queued(s);
+	s->has_last_piece = true;
+	s->checksum = answer->checksum;
+	return row_sink_finish(&s->sink);
+}
+
+int staging_pause(struct staging *s)
+{
+	return s->sink.mover == NULL ? OK : bulk_mover_commit(s->sink.mover);
 }
 
 int staging_take_entries(struct staging *s, struct entries *entries)

@@ -16,7 +16,10 @@ struct staging {
 	struct db *db;
 	struct row_sink sink;
 	uint64_t stream, offset;
-	log_seq first_seq;     /* of the snapshot, once `offset` is above 0 */
+	log_seq first_seq; /* of the snapshot, once `offset` is above 0 */
+	bool has_last_piece;
+	uint64_t checksum; /* of the stream, once that piece has arrived */
+	struct row_place verified;
 	bool is_received;      /* and verified */
 	struct entries queued; /* not yet in its rows */
 };
@@ -30,6 +33,16 @@ void staging_free(struct staging **s);
  * After an error, the snapshot is useless. */
 int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer);
 int staging_take_entries(struct staging *s, struct entries *entries);
+/* Compares the next part of the rows with the stream. All of a large partition would take so long
+ * that the main site would release its other snapshots. An error means the same as above. */
+int staging_verify(struct staging *s);
+/* Ends the current file of bodies, for which an erasure would wait. The transfer can continue. */
+int staging_pause(struct staging *s);
+
+static inline bool staging_is_verifying(const struct staging *s)
+{
+	return s->has_last_piece && !s->is_received;
+}
 
 /* Returns true if the rows include everything that was taken. */
 static inline bool staging_is_ready(const struct staging *s)

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from lib import erasure, history, jmapc
+from lib import disks, erasure, history, jmapc
 from lib.backups import expunge, rescue, take_copy
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                           flip_in_mail, random_mail, run_script, scrub, write_to_files)
@@ -481,6 +481,37 @@ def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby
     assert_consistent(standby.data)
 
 
+@pytest.mark.ci
+@pytest.mark.local_bodies("needs the bodies in the snapshots")
+def test_snapshots_continue_after_an_erasure_and_are_verified_in_steps(main, standby, tmp_path):
+    """The link fails during the transfers, and an erasure becomes due."""
+    def is_erasing():
+        return standby.admin.metrics()["tidemark_erasure_running"]
+    clock = erasure.Clock(tmp_path)
+    for name in USERS:
+        store(main, name, *[LARGE] * 8)
+    main.admin.add("gone", PASSWORD)
+    main.admin.delete("gone")
+    standby.wait_synced()
+    wait_until(lambda: standby.admin.metrics()["tidemark_erasure_pending_seconds"] > 0, step=0.2)
+    assert standby.stop() == 0
+    standby.succeed("resync")
+    standby.env.update(clock.env, TIDEMARK_VERIFY_BYTES="1")
+    main.link.allowance = 16 * LARGE
+    standby.start()
+    wait_until(lambda: main.link.allowance <= 0 and files(standby.data, "bulk/*.zst"))
+    clock.set_ahead(23)
+    wait_until(is_erasing, step=0.2)
+    let_time_pass(3, "some rounds fail")
+    main.link.allowance = float("inf")
+    standby.wait_synced()
+    wait_until(lambda: not is_erasing(), step=0.2)
+    expected = inboxes(main.connect)
+    take_over(standby, "switch")
+    assert inboxes(standby.connect) == expected and standby.stop() == 0
+    assert_consistent(standby.data)
+
+
 def test_a_backup_leaves_the_log_to_an_absent_standby(main, standby):
     assert standby.stop() == 0
     store(main, "ann", SMALL, LARGE)
@@ -558,6 +589,36 @@ def test_a_partition_that_needs_a_snapshot_anyway_retains_no_log(make_site):
     store(main, "ann", *[25000] * 300)
     wait_until(lambda: retained_bytes(main) > 3000000, step=0.1)
     wait_until(lambda: retained_bytes(main) < 1500000, step=0.2)
+
+
+@pytest.mark.slow
+@pytest.mark.local_bodies("measures the log")
+def test_a_nearly_full_disk_retains_no_log_for_the_standby(make_site):
+    if not with_hooks():
+        pytest.skip("the binary has no adjustable bounds")
+    main = make_site(partitions=64, env={"TIDEMARK_RETAINED_LOG_BYTES": "1000000000"})
+    try:
+        disk = disks.SmallDisk(main.data, 512 << 20)
+    except OSError as e:
+        pytest.skip("cannot mount a tmpfs: %s" % e)
+    try:
+        add_users(main.start().admin, main.connect)
+        standby = make_site().join(main.admin, [main.link]).start()
+        standby.wait_synced()
+        assert standby.stop() == 0
+        mails = store(main, "ann", *[25000] * 300)
+        restart(main)
+        wait_until(lambda: retained_bytes(main) > 7000000, step=0.2)
+        disk.narrow(4 << 20)
+        wait_until(lambda: retained_bytes(main) < 1000000, step=0.2)
+        disk.widen()
+        standby.start().wait_synced()
+        assert "snapshot installed" in "".join(standby.logs)
+        take_over(standby, "switch")
+        assert messages(standby.connect) == mails
+    finally:
+        main.kill()
+        disk.end()
 
 
 def test_an_erasure_waits_for_the_log_only_until_the_standby_has_it(make_site):
