@@ -9,6 +9,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -16,8 +17,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from lib import imapc, moves
-from lib.backups import Place, append, expunge, mails, next_second
+from lib import compressed, imapc, moves
+from lib.backups import Place, append, expunge, mails, next_second, share_of
 from lib.bitflips import random_mail
 from lib.imapc import Lit
 from lib.server import ROOT, Server, binary, with_hooks
@@ -701,11 +702,12 @@ def test_any_moment_though_the_server_was_restarted(place, how):
 
 @pytest.mark.slow
 def test_a_moment_between_backups_that_are_2_gb_apart():
-    """The mail of the moment is in the mailbox at neither backup."""
+    """The new mail of the moment is in the mailbox at neither backup. Its older mail is compressed
+    between them."""
     if shutil.disk_usage(tempfile.gettempdir()).free < 12 << 30:
         pytest.skip("needs 12 GiB of free space")
     place = Place(extra="retained-log: 50\nsearch: {index: false}\n",
-                  args=["--collect-after", "20"])
+                  args=["--collect-after", "20"], env=compressed.NEVER)
     place.server.admin.add("ann", "secret")
     filler = random_mail(random, 10_000_000)
 
@@ -717,23 +719,32 @@ def test_a_moment_between_backups_that_are_2_gb_apart():
                                             plus=True))
             expunge(c)
     try:
+        with place.client() as c:
+            append(c, ["older"], size=300 * LARGE)
+        assert place.server.stop() == 0
+        place.server.start()
         place.ops("backup")
+        assert not compressed.bytes_in(place.server.data, "bulk/*.zst")
         deliver_a_gigabyte()
         with place.client() as c:
             append(c, ["small"])
             append(c, ["large"], size=30 * LARGE)
             expected = mails(c)
             moment = next_second()
-            expunge(c)
+            expunge(c, "2:3")
         assert place.server.stop() == 0
+        place.server.env.update(compressed.SOON)
         place.server.start()
+        wait_until(lambda: compressed.bytes_in(place.server.data, "bulk/*.zst"), step=0.2)
         deliver_a_gigabyte()
         wait_until(lambda: place.server.admin.metrics()["tidemark_log_retained_bytes"] > 2e9)
         place.ops("backup")
         wait_until(lambda: place.server.admin.metrics()["tidemark_log_retained_bytes"] < 1e6)
+        with place.client() as c:
+            expunge(c)
         _, r = place.ops("restore", "joe", "--at", moment, "--into")
         with place.client() as c:
-            assert r["added"] == 2 and mails(c) == expected
+            assert r["added"] == 3 and mails(c) == expected
     finally:
         place.server.remove()
 
@@ -841,6 +852,11 @@ def test_an_account_that_was_deleted(place):
         assert mails(c, "Work")[0].keys() == {"one"}
 
 
+def unneeded_files(place):
+    stored = {os.path.basename(path) for path in glob.glob(place.vault + "/*/files/??/*")}
+    return stored - share_of(place).uses().keys()
+
+
 @pytest.mark.slow
 def test_a_full_disk(place):
     os.mkdir(place.vault)
@@ -854,6 +870,7 @@ def test_a_full_disk(place):
                 c.okay("APPEND INBOX ", Lit(os.urandom(60000).hex(), plus=True))
             said, _ = place.ops("backup", code=1)
             assert "no space is left in the backup directory " + place.vault in said
+            assert not unneeded_files(place)
             assert place.ops("backup", "--check")[1]["problems"] == 0
             expunge(c)
             assert place.ops("restore", "joe", "--into")[1]["added"] == 10
@@ -880,6 +897,33 @@ def test_a_run_that_is_broken_off_harms_nothing(place):
         expunge(c)
         _, r = place.ops("restore", "joe", "--into")
         assert r["added"] == 60 and mails(c)[1] == 60
+
+
+def test_the_next_backup_deletes_what_a_killed_one_has_copied(place):
+    with place.client() as c:
+        append(c, range(3), size=LARGE)
+    script = ("import os, sys; from tidemark.backup import taking, vault\n"
+              "vault.Share.add = lambda *_: os._exit(9)\n"
+              "taking.take(vault.Vault(sys.argv[1]), taking.Admin(sys.argv[2]), 0)")
+    killed = subprocess.run([sys.executable, "-c", script, place.vault,
+                             "127.0.0.1:%d" % place.server.ports["admin"]],
+                            env=dict(os.environ, TIDEMARKD=binary(),
+                                     PYTHONPATH=os.path.join(ROOT, "ops", "python")))
+    assert killed.returncode == 9 and glob.glob(place.vault + "/*/files/??/*")
+    place.ops("backup")
+    assert not unneeded_files(place)
+
+
+@pytest.mark.parametrize("absent,is_whole", [("1.zst", True), ("2.bulk", True), ("3.zst", False)])
+def test_a_run_needs_the_compressed_files_that_the_previous_one_lacks(tmp_path, absent, is_whole):
+    share = Share(str(tmp_path))
+    for path in (share.runs, share.files + "/ab"):
+        os.makedirs(path)
+    for at, names in ((1000, ["1.zst"]), (2000, ["1.zst", "2.bulk", "3.zst"])):
+        share.add(Run(at, at, 1, "a-b", 1, 0, "", {n: Content("ab" + n, [], []) for n in names}))
+    for name in set(names) - {absent}:
+        open(share.file_path("ab" + name), "w").close()
+    assert share.is_whole(2000) == is_whole
 
 
 @pytest.mark.slow

@@ -4,6 +4,8 @@ from __future__ import annotations
 import json
 import os
 import time
+from collections import defaultdict
+from collections.abc import Collection
 
 from tidemark.backup import checksums, cold_stores
 from tidemark.backup.abandoned import forget
@@ -82,22 +84,17 @@ def check(vault: Vault) -> int:
     superseded = 0  # problems that affect only backups before a node's newest
     for share in vault.shares():
         with share.locked(False):
-            users: dict[str, dict[int, Content]] = {}
-            for at in share.times():
-                count += 1
-                try:
-                    for content in share.run(at).files.values():
-                        users.setdefault(content.file, {})[at] = content
-                except Trouble as e:
-                    problems.append(str(e))
-            size += sum(max(c.size for c in runs.values()) for runs in users.values())
-            changed = changed_files(share, users, progress)
-            copied, incomplete = verify_runs(share, users, progress)
+            count += len(share.times())
+            readable, longest = longest_contents(share, problems)
+            size += sum(content.size for content in longest.values())
+            changed = changed_files(share, longest, progress)
+            copied, incomplete = verify_runs(share, readable, progress)
             found = {**copied, **changed}
             has_bad_files = has_bad_files or bool(found)
+            users = users_of(share, readable, found)
             for file, problem in sorted(found.items()):
-                share.distrust(next(iter(users[file].values())))
-                problems.append("%s; %s" % (problem, needed_by(sorted(users[file]))))
+                share.distrust(longest[file])
+                problems.append("%s; %s" % (problem, needed_by(users[file])))
             explained = {at for file in found for at in users[file]}
             for text, times in incomplete.items():
                 (details if explained.issuperset(times) else problems).append(
@@ -142,12 +139,35 @@ def needed_by(times: list[int]) -> str:
     return "this file is needed by " + backups_text(times)
 
 
-def changed_files(share: Share, users: dict[str, dict[int, Content]],
-                  progress: Progress) -> dict[str, str]:
-    """Describes each file that differs from what was copied. `users` lists the runs that need each
-    file; a later run needs at least as much of a file as an earlier one."""
+def longest_contents(share: Share, problems: list[str]) -> tuple[list[int], dict[str, Content]]:
+    """Returns the readable runs, and for each file the most that any of them needs."""
+    readable = []
+    longest: dict[str, Content] = {}
+    for at in share.times():
+        try:
+            contents = share.run(at).files.values()
+        except Trouble as e:
+            problems.append(str(e))
+            continue
+        readable.append(at)
+        for content in contents:
+            if content.file not in longest or content.size > longest[content.file].size:
+                longest[content.file] = content
+    return readable, longest
+
+
+def users_of(share: Share, times: list[int], files: Collection[str]) -> dict[str, list[int]]:
+    """Returns the runs that need each of the files."""
+    users: dict[str, list[int]] = {file: [] for file in files}
+    for at in times if files else []:
+        for file in {content.file for content in share.run(at).files.values()} & users.keys():
+            users[file].append(at)
+    return users
+
+
+def changed_files(share: Share, longest: dict[str, Content], progress: Progress) -> dict[str, str]:
+    """Describes each file that differs from what was copied."""
     found = {}
-    longest = {file: max(runs.values(), key=lambda c: c.size) for file, runs in users.items()}
     progress.total += 2 * sum(content.size for content in longest.values())
     for file, content in sorted(longest.items()):
         try:
@@ -166,14 +186,14 @@ def loss_text(findings: checksums.Findings) -> str:
     return "cannot restore all mail; missing: " + "; ".join(lost) if lost else ""
 
 
-def verify_runs(share: Share, users: dict[str, dict[int, Content]],
+def verify_runs(share: Share, times: list[int],
                 progress: Progress) -> tuple[dict[str, str], dict[str, list[int]]]:
     """Describes each file that fails the server's checksums, and lists the incomplete runs by what
     they lack. Each byte is verified with the first run that has it, and each message of the newest
     run is read."""
-    damaged, verified = {}, dict.fromkeys(users, 0)
+    damaged = {}
+    verified: dict[str, int] = defaultdict(int)
     incomplete: dict[str, list[int]] = {}
-    times = sorted({at for runs in users.values() for at in runs})
     overlap: dict[str, int] = {}
     for at in times:
         files = share.run(at).files

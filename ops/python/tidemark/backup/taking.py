@@ -7,8 +7,8 @@ import hashlib
 import os
 import secrets
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import BinaryIO
 
@@ -21,7 +21,7 @@ from tidemark.backup.coverage import save_lacking
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.retention import Expiry, expire
 from tidemark.backup.unpack import remove_unclaimed
-from tidemark.backup.vault import NEW, Content, Run, Share, Vault
+from tidemark.backup.vault import NEW, Content, Run, Share, Vault, write_text
 from tidemark.backup.words import size_text
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, say
@@ -169,6 +169,22 @@ def clean(share: Share) -> None:
         with suppress(OSError):
             os.unlink(path)
     remove_unclaimed(share.path)
+    if os.path.exists(share.unfinished):
+        with suppress(Trouble):  # If a run is damaged, it is unknown which files are needed.
+            share.sweep()
+            os.unlink(share.unfinished)
+
+
+@contextmanager
+def adding_run(share: Share) -> Iterator[None]:
+    """Deletes the copied files unless the block ends normally. After a kill, the next run does."""
+    clean(share)
+    write_text(share.unfinished, "")
+    try:
+        yield
+        os.unlink(share.unfinished)
+    finally:
+        clean(share)
 
 
 @dataclass
@@ -186,21 +202,18 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
     share = share_of(vault, copy)
     share.rest = rest
     with share.locked(True):
-        clean(share)
-        taking = Taking(copy, share)
-        try:
+        with adding_run(share):
+            taking = Taking(copy, share)
             run = taking.run()
-        finally:
-            clean(share)
-        time.sleep(min(max(run.time - time.time(), 0), 1))  # it is named by a moment that is over
-        share.put_before(run.time)
-        outdated = [{"partition": p, "outdated": True} for p in copy.state.damaged]
-        audit = Audit(files_hash(run), taking.damaged, taking.findings.missing + outdated,
-                      taking.findings.is_audited,
-                      store_doubt(copy.admin) if cold_stores.FILE in run.files else "")
-        save_audit(share, run.time, audit)
-        save_lacking(share, run.time, copy.state.lacking)
-        share.add(run)
+            time.sleep(min(max(run.time - time.time(), 0), 1))  # its name is a moment that is over
+            share.put_before(run.time)
+            outdated = [{"partition": p, "outdated": True} for p in copy.state.damaged]
+            audit = Audit(files_hash(run), taking.damaged, taking.findings.missing + outdated,
+                          taking.findings.is_audited,
+                          store_doubt(copy.admin) if cold_stores.FILE in run.files else "")
+            save_audit(share, run.time, audit)
+            save_lacking(share, run.time, copy.state.lacking)
+            share.add(run)
         record_directory(os.path.dirname(copy.path), vault)
         # What is damaged now may be whole in the old ones.
         may_expire = keep and not copy.state.trouble and audit.names_all_losses()

@@ -9,6 +9,7 @@
     DIR/NODE/files/ab/abcd...bad  this file of it is damaged
     DIR/NODE/lock                 held while a run writes, shared while one is read
     DIR/NODE/uidvalidity          the highest that a restore may have given since
+    DIR/NODE/unfinished           a run has begun, and may have left files that no run needs
     DIR/NODE/uses                 the last run that needs each file. Without it all are read again
 
 A run counts when its file has its name, which it gets last: whatever breaks a run off harms no
@@ -39,7 +40,7 @@ AHEAD_BYTES = 8 << 20  # of reading
 RUN_NAME = "%Y%m%dT%H%M%SZ"
 NEW = "new-"
 BAD = ".bad"
-BODY_FILES = (".bulk", ".zst")  # the suffixes in bulk/
+LANDING_FILE, COMPRESSED_FILE = BODY_FILES = (".bulk", ".zst")  # the suffixes in bulk/
 
 Progress = Callable[[int], None]  # so many more bytes
 
@@ -171,7 +172,8 @@ class Share:
         self.path, self.name = path, os.path.basename(path)
         self.runs, self.audits, self.files, self.given, self.used = (
             os.path.join(path, name) for name in ("runs", "audits", "files", "uidvalidity", "uses"))
-        self.lacking = os.path.join(path, "lacking")
+        self.lacking, self.unfinished = (os.path.join(path, name)
+                                         for name in ("lacking", "unfinished"))
         self.whole: list[int] = []  # times of runs, once they were looked at
         self.read_last: dict[int, Run] = {}
         self.rest: Callable[[], None] = lambda: None  # between pieces that are written (pace.py)
@@ -209,11 +211,14 @@ class Share:
                       for name in names if re.fullmatch(r"\d{8}T\d{6}Z\.json", name))
 
     def is_whole(self, at: int) -> bool:
-        """Is all there but, perhaps, some large messages?"""
-        with suppress(Trouble, OSError):
-            return all(name.endswith(BODY_FILES)
-                       or os.path.getsize(self.file_path(content.file)) >= content.size
-                       for name, content in self.run(at).files.items())
+        """Returns True if the run lacks at most some large messages that the previous run lacks
+        too. A new landing file has only new messages, but a new compressed file has older ones."""
+        with suppress(Trouble):
+            absent = [name for name, content in self.run(at).files.items()
+                      if not name.endswith(LANDING_FILE) and not self.is_stored(content)]
+            earlier = [other for other in self.times() if other < at]
+            return all(name.endswith(COMPRESSED_FILE)
+                       and (not earlier or name in self.run(earlier[-1]).files) for name in absent)
         return False
 
     def whole_times(self) -> list[int]:
@@ -290,12 +295,14 @@ class Share:
     def file_path(self, file: str) -> str:
         return os.path.join(self.files, file[:2], file)
 
-    def has(self, content: Content) -> bool:
+    def is_stored(self, content: Content) -> bool:
         try:
-            return (not self.is_distrusted(content)
-                    and os.path.getsize(self.file_path(content.file)) >= content.size)
+            return os.path.getsize(self.file_path(content.file)) >= content.size
         except OSError:
             return False
+
+    def has(self, content: Content) -> bool:
+        return not self.is_distrusted(content) and self.is_stored(content)
 
     def is_distrusted(self, content: Content) -> bool:
         return os.path.exists(self.file_path(content.file) + BAD)
