@@ -3,6 +3,8 @@ import itertools
 import os
 import random
 import shutil
+import signal
+import subprocess
 import time
 
 import pytest
@@ -14,7 +16,9 @@ from lib.bitflips import (append_all, assert_consistent, bodies, files, flip_in_
 from lib.compressed import (AS_RELEASED, NEVER, SOON, await_compression, bytes_in,
                             files_by_partition, wordy_mail)
 from lib.server import Server, with_hooks
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
+from tidemark.backup.node import copy_of
+from tidemark.migrate.admin import Admin
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("examines the files of bulk/")]
 
@@ -155,10 +159,9 @@ def move_into_state(node):
 def test_the_large_bodies_of_older_releases_leave_state(node, release):
     if release:
         try:
-            program = history.program(release, "debug")
+            node.program = history.program(release, "debug")
         except LookupError as e:
             pytest.skip(str(e))
-        node.command = lambda: [program, *Server.command(node)[1:]]
     restart(node, AS_RELEASED)
     mails = [[*wordy_mails(node, 5), wordy_mail(node.rng, 5000), random_mail(node.rng, 400_000)]
              for _ in range(2)]
@@ -166,7 +169,7 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
     move_into_state(node)
     assert bytes_in(node.data, "state/*.blob") > 10 * LARGE
 
-    node.command = lambda: Server.command(node)
+    node.program = None
     restart(node, SOON)
     node.wait_log(CONVERTED, LIMIT)
     assert bytes_in(node.data, "state/*.blob") < LARGE
@@ -174,6 +177,67 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
     assert [stored(node, name) for name in names] == mails
     assert node.stop() == 0
     assert_consistent(node.data)
+
+
+@pytest.mark.slow
+def test_the_conversion_is_throttled_and_gives_way_to_a_backup_and_an_erasure(node):
+    restart(node, AS_RELEASED)
+    mails, markers = wordy_mails(node, 40), {"body": erasure.marker()}
+    name = fill(node, 0, mails)
+    leaver = fill(node, 1, [wordy_mail(node.rng, LARGE, markers["body"])])
+    move_into_state(node)
+    node.extra += "erasure: {rate: 20K}\n"
+    node.write_config()
+    restart(node, {**SOON, "TIDEMARK_BULK_STEP_BYTES": "10000"})
+    wait_until(lambda: bytes_in(node.data, "bulk/*.zst"), LIMIT, 0.2)
+
+    with copy_of(Admin("127.0.0.1:%d" % node.admin.port)):
+        let_time_pass(2, "the current step ends")
+        paused = bytes_in(node.data, "bulk/*.zst")
+        let_time_pass(12, "two more messages would be converted")
+        assert bytes_in(node.data, "bulk/*.zst") == paused < len(mails) * LARGE / 20
+    wait_until(lambda: bytes_in(node.data, "bulk/*.zst") > paused, LIMIT, 0.2)
+
+    node.admin.delete(leaver)
+    node.admin.checked("POST", "/accounts/%s/erase" % leaver, {})
+    node.wait_log("erasure pass started", LIMIT)
+    node.extra = node.extra.replace("20K", "1G")
+    node.write_config()
+    node.signal(signal.SIGHUP)
+    node.wait_log(CONVERTED, LIMIT)
+    assert erasure.is_erased(node.admin) and erasure.find(node.data, markers) == {}
+    assert stored(node, name) == mails
+
+
+@pytest.mark.slow
+def test_a_backup_of_the_last_release_heals_compressed_mail(tmp_path):
+    try:
+        program = history.program("e024e4f1", "debug")
+    except LookupError as e:
+        pytest.skip(str(e))
+    site, rng = Place(program=program, extra="partitions: 1\n", env=SOON), random.Random(1)
+    try:
+        mails = [wordy_mail(rng, LARGE) for _ in range(3)]
+        with site.client() as c:
+            append_all(c, mails)
+        history.extract_tools("e024e4f1", str(tmp_path))
+        subprocess.run([tmp_path / "ops" / "backup", "--to", site.vault,
+                        "--admin", "127.0.0.1:%d" % site.server.admin.port],
+                       env=dict(os.environ, TIDEMARKD=program), check=True)
+        assert site.server.stop() == 0
+        site.server.program = None
+        site.server.start()
+        wait_until(lambda: bytes_in(site.server.data, "bulk/*.zst"), LIMIT, 0.2)
+        await_compression(site.server.admin)
+        flip_in_mail(site.server.data, "bulk/*.zst", mails[1])
+        scrub(site.server.admin, "--now", code=3)
+        site.ops("restore", "joe", "--heal")
+        assert bodies(site.client()) == mails
+        scrub(site.server.admin, "--now")
+        wait_until(lambda: bytes_in(site.server.data, "state/*.blob") < LARGE / 10, LIMIT, 0.2)
+        assert bodies(site.client()) == mails
+    finally:
+        site.server.remove()
 
 
 @pytest.mark.slow

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from lib import compressed
 from lib.bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, random_mail, scrub
 from lib.cold_commands import node_reports, wait_packed
 from lib.cold_stores import S3Mock, flipped, pack_objects
@@ -188,6 +189,23 @@ def test_draining_brings_all_mail_back(node, mock, tmp_path, via_second_store):
     assert node.stop() == 0
     assert_consistent(node.data)
     assert bodies(node.start().connect()) == mails
+
+
+@pytest.mark.slow
+def test_drained_mail_is_compressed(node, mock):
+    mails = store_mails(node, *[LARGE] * 5)
+    node.configure({"main": mock.store}, keep="1d")
+    wait_packed(node.admin, mails)
+    assert node.stop() == 0
+    node.env.update(compressed.SOON)
+    node.start()
+    wait_until(lambda: not compressed.bytes_in(node.data, "bulk/*"), step=0.2)
+    node.configure({"main": mock.store | {"drain": True}}, keep="1d")
+    wait_until(lambda: not pack_objects(mock))
+    compressed.await_compression(node.admin)
+    assert 0 < compressed.bytes_in(node.data, "bulk/*") < len(mails) * LARGE * 0.8
+    assert compressed.bytes_in(node.data, "state/*.blob") < LARGE
+    assert bodies(node.connect()) == mails
 
 
 @pytest.mark.slow

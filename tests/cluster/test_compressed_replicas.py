@@ -11,6 +11,7 @@ from lib.compressed import (AS_RELEASED, LIMIT_SECONDS, NEVER, SOON, await_compr
 from lib.lost_bodies import erase
 from lib.server import with_hooks
 from lib.waiting import wait_until
+from loads import Load
 from repairs import assert_repaired
 
 LARGE, DISK_BYTES = 300_000, 128 << 20
@@ -38,6 +39,8 @@ def await_compression_everywhere(cluster):
 def test_the_old_format_stays_until_finalize(make_cluster):
     cluster = make_cluster(partitions=2, env={**SOON, **AS_RELEASED})
     account, mails = fill(cluster, 6)
+    mails.append(random_mail(random.Random(2), LARGE))
+    append_all(cluster.connect(1, account), mails[-1:])
     del cluster.env["TIDEMARK_PROTOCOL"]
     for n in cluster.ids():
         cluster.restart(n)
@@ -48,6 +51,7 @@ def test_the_old_format_stays_until_finalize(make_cluster):
         assert bytes_in(cluster.data(n), "state/*.blob") > LARGE
         assert not files(cluster.data(n), "bulk/*")
 
+    flip_in_mail(cluster.data(2), "state/*.blob", mails[-1])  # The conversion meets it first.
     cluster.ops("finalize")
     wait_until(lambda: all("large bodies have been moved" in cluster.log(n) for n in cluster.ids()),
                LIMIT_SECONDS, 0.5)
@@ -64,6 +68,20 @@ def test_a_snapshot_goes_into_compressed_files(make_cluster):
     cluster.wait_healthy()
     assert 0 < bytes_in(cluster.data(3), "bulk/*.zst") < len(mails) * LARGE / 2
     assert bytes_in(cluster.data(3), "state/*.blob") < LARGE
+    assert_repaired(cluster, [(account, mails)])
+
+
+@pytest.mark.slow
+def test_a_node_is_filled_with_automatic_bandwidth_under_load(make_cluster):
+    cluster = make_cluster(2, partitions=2, options=["snapshot-bandwidth: auto"])
+    account, mails = fill(cluster, 200)
+    erase(cluster.admin(1), cluster.account().name)  # which truncates the logs
+    with Load(cluster, 2, 1) as load:
+        load.await_progress()
+        cluster.add()
+        cluster.wait_healthy()
+        load.await_progress()
+    assert "snapshot received" in cluster.log(3)
     assert_repaired(cluster, [(account, mails)])
 
 
@@ -90,4 +108,11 @@ def test_nodes_that_are_85_percent_full_repair_each_kind_of_file(make_cluster):
         flip_in_mail(cluster.data(n), "state/*.blob", mails[2 * i + 1])
         flip_anywhere(random.Random(i), cluster.data(n), "state/*.sst")
     assert all(node["found"] > 0 for node in scrub(cluster.admin(1), "--now")[1])
+    mails.append(random_mail(rng, LARGE))
+    leader = cluster.owner(account.name)
+    append_all(cluster.connect(1, account), mails[-1:])
+    flip_in_mail(cluster.data(leader), "bulk/*", mails[-1])  # usually still in a landing file
+    for n, kind in zip(cluster.ids(), ("log/*.log", "words/*.sst", "state/MANIFEST-*")):
+        assert files(cluster.data(n), kind)
+        flip_anywhere(rng, cluster.data(n), kind)
     assert_repaired(cluster, [(account, mails)])

@@ -162,9 +162,10 @@ class Admin:
 
 class Server:
     """One process. `folder` holds data, configuration, certificates and logs; `extra` is more
-    of its configuration."""
+    of its configuration. `program` replaces the binary under test."""
 
-    def __init__(self, folder=None, args=(), loops=None, env=None, extra=""):
+    def __init__(self, folder=None, args=(), loops=None, env=None, extra="", program=None):
+        self.program = program
         self.own_folder = folder is None
         self.folder = folder or tempfile.mkdtemp(prefix="tidemark-test-")
         self.args = shlex.split(os.environ.get("TIDEMARK_ARGS", "")) + list(args)
@@ -208,7 +209,7 @@ class Server:
             test={"round": "200ms", "min-age": 0, "min-size": 0})
 
     def command(self):
-        return [binary(), "--config", self.config] + self.args
+        return [self.program or binary(), "--config", self.config] + self.args
 
     def start(self, wait=True):
         if not os.path.exists(self.config):
