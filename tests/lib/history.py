@@ -8,6 +8,7 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SCRIPT = """set -e; git archive "$1" | tar -x -C "$2"; cd "$2"
     cmake --preset "$3" -DTIDEMARK_WERROR=OFF; cmake --build "build/$3" --target tidemarkd"""
+SIEVE_WORKER = "tidemark-sieve"  # The server finds it in its own folder.
 
 
 class NotBuilt(Exception):
@@ -59,8 +60,10 @@ def build(commit: str, folder: str, preset: str) -> None:
                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if r.returncode != 0:
         raise NotBuilt("%s does not build:\n%s" % (commit, r.stdout[-3000:]))
-    os.rename(os.path.join(source, "build", preset, "tidemarkd"),
-              os.path.join(folder, "tidemarkd"))
+    built = os.path.join(source, "build", preset)
+    if preset == "release" and os.path.exists(os.path.join(built, SIEVE_WORKER)):
+        shutil.copy(os.path.join(built, SIEVE_WORKER), folder)
+    os.rename(os.path.join(built, "tidemarkd"), os.path.join(folder, "tidemarkd"))
     shutil.rmtree(source)
 
 

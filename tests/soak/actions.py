@@ -37,7 +37,7 @@ class Operator(threading.Thread):
     def __init__(self, soak):
         super().__init__(daemon=True)
         self.site, self.model, self.faults = soak.site, soak.model, soak.faults
-        self.tally, self.is_working = soak.tally, soak.is_working
+        self.tally, self.is_working, self.postponed = soak.tally, soak.is_working, soak.postponed
         self.rng = random.Random("%d operator" % soak.seed)
         self.lock = threading.Lock()  # is held during an action
         self.numbers = itertools.count(100)
@@ -48,7 +48,7 @@ class Operator(threading.Thread):
     def run(self):
         while True:
             for name in self.rng.sample(ACTIONS, len(ACTIONS)):
-                while not self.perform(name):
+                while "action " + name not in self.postponed and not self.perform(name):
                     if self.tally.must_stop():
                         return
 

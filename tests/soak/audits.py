@@ -65,13 +65,15 @@ class Audits:
     def __init__(self, soak):
         self.site, self.model, self.tally = soak.site, soak.model, soak.tally
         self.operator, self.rng, self.users = soak.operator, soak.rng, soak.model.users
-        self.devices = {}
+        self.postponed, self.devices = soak.postponed, {}
         self.expiring = None  # the user whose Trash has an old message
         self.promoted = None  # the data directory of the standby's latest copy
 
     def run(self):
         seconds = {}
         for name in AUDITS:
+            if "audit " + name in self.postponed:
+                continue
             begun = time.monotonic()
             with self.tally.checking("audit " + name):
                 getattr(self, name)()

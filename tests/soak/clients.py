@@ -14,7 +14,7 @@ from faults import FAMILIES
 from lib import lmtpc, mtac
 from lib.clients import INLINE_MAX_BYTES
 from lib.imapc import Lit, quote
-from model import FLAGS, FOLDERS, RECOVERY, SHARED, SIZES, Place, script, token_in
+from model import FLAGS, FOLDERS, LOCAL_DATE, RECOVERY, SHARED, SIZES, Place, script, token_in
 from sessions import find_uid
 from sites import COLLECT_SECONDS, UPLOAD_SECONDS
 from tally import Wrong, require
@@ -45,6 +45,7 @@ class Client(threading.Thread):
         self.site, self.model, self.faults = soak.site, soak.model, soak.faults
         self.tally, self.is_working, self.user = soak.tally, soak.is_working, user
         self.rng = random.Random("%d %r" % (soak.seed, user))
+        self.postponed = soak.postponed
         self.untried = self.rng.sample(list(REQUESTS), len(REQUESTS))
         self.node = self.imap_session = self.jmap_session = None
         self.connected, self.is_uploading = 0.0, False
@@ -66,6 +67,8 @@ class Client(threading.Thread):
         return self.rng.choices(list(table), list(table.values()))[0]
 
     def request(self, name):
+        if "client " + name in self.postponed:
+            return
         if self.node is None or self.user.signed_out > self.connected or \
                 self.rng.random() < NODE_CHANGES:
             self.change_node()
@@ -160,7 +163,8 @@ class Client(threading.Thread):
         c, place = self.imap, self.new_place()
         message, data, kind = self.new_message()
         with self.model.changing(message, "APPEND", add=[place]):
-            c.okay("APPEND %s (%s) " % (place.folder, " ".join(place.flags)),
+            c.okay("APPEND %s (%s) %s" % (place.folder, " ".join(place.flags),
+                                          self.rng.choice(["", LOCAL_DATE + " "])),
                    Lit(data, plus=self.rng.random() < 0.5))
         self.tally.count(kind)
 

@@ -148,6 +148,26 @@ class SoakFaults(faults.Faults):
         self.a_while(0, 10)
         self.site.standby.start()
 
+    # ---- the steps of upgrade.py
+
+    def upgrade_standby(self):
+        self.say("upgrade the standby")
+        self.site.standby.program = None
+        assert self.site.standby.stop() == 0, self.site.standby.log_tail()
+        self.site.standby.start()
+
+    def upgrade_node(self):
+        node = self.rng.choice(self.cluster.others(*self.site.upgraded))
+        self.say("upgrade node %d" % node)
+        self.site.install(node)
+        self.excuse(node)
+        self.cluster.restart(node)
+
+    def finalize(self):
+        self.say("finalize")
+        self.site.install(*range(1, LAST_NODE + 1))  # for the nodes that are added later
+        self.cluster.ops("finalize")
+
 
 def schedule(families, rng, is_long):
     """Returns the faults that a run must have, and an endless series that begins with them."""

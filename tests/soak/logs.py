@@ -8,7 +8,7 @@ from lib.faults import CRASH
 from tally import require
 
 KILLS = FAMILIES["kill"] + ["kill-all", "restart-all", "pause-etcd"]  # which also kills a node
-NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"]
+NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"] + ["upgrade-node"]
 ETCD_ABSENT = FAMILIES["etcd"] + FAMILIES["network"] + ["kill-machine", "pause"]
 STORE = FAMILIES["store"]
 
@@ -32,6 +32,9 @@ JUSTIFIED = {
     "retained-log is exceeded; the standby": NODE_ABSENT + ["cut-standby", "pause-standby"],
     "retained-log is exceeded; an absent node": NODE_ABSENT,
 }
+# The last release logs two of these whenever a node starts or ends. The third asks for `finalize`.
+UNTIL_FINALIZED = ("dropped messages between nodes", "cannot read a cold body",
+                   "a rollback of the main site may go unnoticed")
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
 LINE = re.compile(r'ts=(\S+)Z level=(?:warn|error) msg="?(.*)')
 
@@ -52,6 +55,9 @@ class Logs:
         at = datetime.datetime.fromisoformat(timestamp + "+00:00").timestamp()
         at += time.monotonic() - time.time()
         recent = self.faults.between(at - AFTERMATH_SECONDS, at)
+        if self.site.release and "finalize" not in self.faults.between(0, at) and \
+                message.startswith(UNTIL_FINALIZED):
+            return True
         return any(message.startswith(text) and recent & set(names)
                    for text, names in JUSTIFIED.items())
 

@@ -26,6 +26,8 @@ PASSWORD = "plum-tree-42x"
 # and an upload's window.
 SIZES = {"tiny": (200, 30), "small": (3000, 35), "medium": (30_000, 24), "chunked": (150_000, 8),
          "large": (1_000_000, 1), "huge": (6_000_000, 0.15)}
+# The bodies of messages with this date never go to the object store, so they are compressed.
+LOCAL_DATE = '"01-Jan-2100 00:00:00 +0000"'
 
 Place = collections.namedtuple("Place", "user folder flags")
 # What a protocol shows of a message in one folder. `data` is None if it has not been downloaded.

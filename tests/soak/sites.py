@@ -48,6 +48,7 @@ class Node:
         self.ports = {name: cluster.port(number, name) for name in ("imap", "imaps", "lmtp")}
         self.ports.update(site.ports_of(number), jmap_tls=cluster.port(number, "jmaps"))
         self.imap_options = ["--insecure", "--server", "%s:%d" % (self.host, self.ports["imap"])]
+        self.admin_options = ["--admin", "%s:%d" % (self.host, self.admin.port)]
 
 
 class StandbyLink(Link):
@@ -64,8 +65,10 @@ class StandbyLink(Link):
 
 
 class Site(contextlib.ExitStack):
-    def __init__(self, layout, say):
+    def __init__(self, layout, say, release=None):
+        """`release` is an older program, which each server runs until it is upgraded."""
         super().__init__()
+        self.release, self.upgraded = release, set()
         self.layout, self.say = LAYOUTS[layout], say
         self.net = self.cluster = self.standby = None
         self.dir = tempfile.mkdtemp(prefix="tidemark-soak-")
@@ -104,7 +107,8 @@ class Site(contextlib.ExitStack):
 
     def cold(self, **more):
         store = {**self.store.store, "ca": self.certificate + "/ca.pem"}
-        return {"stores": {"main": store}, "after": 0, "keep": "40d", "cache": "4M",
+        keep = "3650d" if self.release else "40d"  # A round counts as a day.
+        return {"stores": {"main": store}, "after": "1s", "keep": keep, "cache": "4M",
                 "test": {"round": "6s", "min-age": "5s"}, **more}
 
     def sections(self):
@@ -124,31 +128,42 @@ class Site(contextlib.ExitStack):
         first = self.first_port + (node - 1) * len(LISTENERS)
         return {name: first + i for i, name in enumerate(LISTENERS)}
 
+    def program_of(self, node):
+        return binary() if not self.release or node in self.upgraded else self.release
+
     def write_launcher(self):
-        """Returns a program that starts the binary with the listeners of its node."""
-        lines = ["#!/bin/sh",
-                 'case "$2" in */node*/*.yaml) export TIDEMARKD_INSTALLATION_RECORD="$2.record" ;;',
-                 "esac", 'case "$2" in']
+        """Returns a program that starts each node's binary with that node's listeners."""
+        lines = ["#!/bin/sh", "program=" + shlex.quote(self.program_of(1)), 'case "$2" in']
         for node in range(1, LAST_NODE + 1):
             host = "%s.%d" % (self.net.prefix, node) if self.net else self.host
-            lines.append("*/node%d/*) export %s ;;" % (node, " ".join(
-                "TIDEMARKD_%s=%s:%d" % (LISTENERS[name], host, port)
-                for name, port in self.ports_of(node).items())))
+            lines.append("*/node%d/*) program=%s; export %s ;;" % (
+                node, shlex.quote(self.program_of(node)), " ".join(
+                    "TIDEMARKD_%s=%s:%d" % (LISTENERS[name], host, port)
+                    for name, port in self.ports_of(node).items())))
+        lines += ["esac", 'case "$program $2" in', shlex.quote(binary() + " ") +
+                  '*/node*/*.yaml) export TIDEMARKD_INSTALLATION_RECORD="$2.record" ;;']
         path = os.path.join(self.dir, "tidemarkd")
-        with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o755), "w") as f:
-            print(*lines, "esac", 'exec %s "$@"' % shlex.quote(binary()), sep="\n", file=f)
+        with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT, 0o755), "w") as f:
+            print(*lines, "esac", 'exec "$program" "$@"', sep="\n", file=f)
+        os.rename(path + ".new", path)
         return path
+
+    def install(self, *nodes):
+        """They run the current binary from their next start."""
+        self.upgraded.update(nodes)
+        self.write_launcher()
 
     def start_standby(self):
         self.links = [StandbyLink(self, i) for i in range(self.layout["most_nodes"])]
         for link in self.links:
             self.callback(link.close)
-        self.standby = Standby(PARTITIONS, folder=self.new_folder("standby"))
+        self.standby = Standby(PARTITIONS, folder=self.new_folder("standby"), program=self.release)
         self.callback(self.standby.remove)
         self.standby.env.pop("TIDEMARK_STANDBY_MILLISECONDS")
         self.standby.env.update(compressed.OFTEN)
-        self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold(),
-                                    "installation-record": self.standby.path("installation")})
+        self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold()})
+        if not self.release:
+            self.standby.extra += yaml({"installation-record": self.standby.path("installation")})
         self.standby.write_config()
         os.chmod(self.standby.data, 0o700)
         self.standby.join(self.nodes()[0].admin, self.links).start()
@@ -178,15 +193,17 @@ class Site(contextlib.ExitStack):
         self.callback(server.remove)
         return server
 
+    def on_machine_of(self, node):
+        """Returns the words that precede a command."""
+        if not self.net:
+            return []
+        return ["nsenter", "--net=/run/netns/" + self.net.space("node%d" % node.id), "--"]
+
     @contextlib.contextmanager
     def running(self, node, *words):
         """Starts an operator's command, on the machine of `node` unless that is None. Kills it at
         the end of the block."""
-        inside, admin = [], []
-        if node:
-            admin = ["--admin", "%s:%d" % (node.host, node.admin.port)]
-        if node and self.net:
-            inside = ["nsenter", "--net=/run/netns/" + self.net.space("node%d" % node.id), "--"]
+        inside, admin = (self.on_machine_of(node), node.admin_options) if node else ([], [])
         with subprocess.Popen([*inside, os.path.join(ROOT, "ops", "tidemark"), *words, *admin],
                               env=dict(os.environ, TIDEMARKD=binary()), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,

@@ -1,5 +1,6 @@
 """The course of a soak: rounds of work and faults, each followed by a pause. See tests/soak/run."""
 import argparse
+import contextlib
 import itertools
 import os
 import random
@@ -13,8 +14,9 @@ import audits
 import clients
 import mistakes
 import resources
+import upgrade
 from faults import FAMILIES, SoakFaults, schedule
-from lib import checker, replicas
+from lib import checker, history, replicas
 from logs import Logs
 from model import Model
 from sites import LAYOUTS, UPLOAD_SECONDS, Site
@@ -43,6 +45,7 @@ class Soak:
         first, self.next_faults = schedule(families, random.Random("%d schedule" % self.seed),
                                            is_long)
         self.due_faults = ["fault " + name for name in first]
+        self.postponed = set(upgrade.LATE_KINDS if options.upgrade else ())  # kinds of work
         self.end = tally.begun + options.seconds
         self.operator = actions.Operator(self)
         self.clients = [clients.Client(self, user) for user in self.model.users]
@@ -62,14 +65,22 @@ class Soak:
         always = ["check " + name for name in ("verify", "logs", "switch", "replicas")]
         if self.is_long:
             always += ["action erase", "action forget-backups"]
+        if self.options.upgrade:
+            always += upgrade.KINDS
         return always + resources.KINDS + audits.KINDS + self.work_of_rounds()
 
     def run(self):
         self.operator.set_up()
-        self.audits.push()
-        self.operator.start_erasure()
         for thread in self.clients + [self.operator]:
             thread.start()
+        if self.options.upgrade:
+            upgrade.Upgrade(self).run()
+            self.postponed.clear()
+            self.end = time.monotonic() + self.options.seconds
+        if self.tally.must_stop():
+            return
+        self.audits.push()
+        self.operator.start_erasure()
         least, most = ROUND_SECONDS
         seconds, is_last = min(max(self.options.seconds / 3, least), most), False
         for number in itertools.count(1):
@@ -79,20 +90,18 @@ class Soak:
             self.tally.say("round %d, at %s" % (number, time.strftime("%T", time.gmtime())))
             self.play_round(seconds, self.seed + number, is_last)
             self.pause()
+            self.resources.sample()
         self.finish()
 
-    def play_round(self, seconds, seed, is_last):
+    @contextlib.contextmanager
+    def working(self, seconds, seed):
+        """Lets the clients and the operator work. Yields the time of the last fault's start."""
         races = checker.Checker(self.site.cluster)
         self.site.callback(races.kill)
         races.start(seconds, seed, "--clients", "2", "--pause", str(CHECKER_PAUSE))
         self.is_working.set()
         races.wait_for_clients()
-        end = races.end - 3
-        while not self.tally.must_stop() and (time.monotonic() < end or
-                                              is_last and self.has_work_left()):
-            if time.monotonic() < end or self.tally.missing(self.due_faults):
-                self.inflict(next(self.next_faults))
-            time.sleep(self.rng.uniform(0.3, 1.5))
+        yield races.end - 3
         self.is_working.clear()
         with self.tally.checking("check verify"):
             races.check_verdict()
@@ -100,8 +109,25 @@ class Soak:
             races.reset_accounts()
             self.tally.count("check verify")
 
+    def play_round(self, seconds, seed, is_last):
+        with self.working(seconds, seed) as end:
+            while not self.tally.must_stop() and (time.monotonic() < end or
+                                                  is_last and self.has_work_left()):
+                if time.monotonic() < end or self.tally.missing(self.due_faults):
+                    self.inflict(next(self.next_faults))
+                time.sleep(self.rng.uniform(0.3, 1.5))
+
+    def play_faults(self, seconds, names):
+        """Plays a round with exactly these faults, and its pause."""
+        with self.working(seconds, self.rng.randrange(2 ** 31)) as end:
+            for name in names:
+                if not self.tally.must_stop():
+                    self.inflict(name)
+            time.sleep(max(end - time.monotonic(), 0))
+        self.pause()
+
     def inflict(self, name):
-        if not self.faults.is_possible(name):
+        if name is None or not self.faults.is_possible(name):
             return
         with self.tally.checking("action erase"):
             if name in ("add-node", "remove-node") and \
@@ -123,7 +149,6 @@ class Soak:
         with self.tally.checking("action erase"):
             self.operator.is_erased()
         self.check_logs()
-        self.resources.sample()
 
     def check_logs(self):
         with self.tally.checking("check logs"):
@@ -161,7 +186,7 @@ def main():
     p.add_argument("--layout", choices=LAYOUTS, default="cluster")
     p.add_argument("--only", type=fault_names)
     p.add_argument("--mistake")
-    for flag in "--loopback", "--keep", "--mistakes", "--help":
+    for flag in "--upgrade", "--loopback", "--keep", "--mistakes", "--help":
         p.add_argument(flag, action="store_true")
     options = p.parse_args()
     if options.help:
@@ -171,8 +196,9 @@ def main():
     if options.mistakes:
         return mistakes.run(options.seed)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # and clean up
+    release = history.program(upgrade.RELEASE, "release") if options.upgrade else None
     tally, expected = Tally(), []
-    with Site(options.layout, tally.say) as site, tally.checking("check course"):
+    with Site(options.layout, tally.say, release) as site, tally.checking("check course"):
         tally.say("seed %d, layout %s, in %s" % (options.seed, options.layout, site.dir))
         site.start(options.loopback, options.mistake)
         soak = Soak(options, site, tally)
