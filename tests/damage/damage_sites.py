@@ -20,6 +20,7 @@ from lib import compressed, erasure
 from lib.clusters import Cluster, end_processes, pids
 from lib.cold_stores import cold_section, file_store
 from lib.lost_bodies import SMALL_FILES
+from lib.ports import keep_ports
 from lib.server import ROOT, START_LIMIT, Server, binary
 from lib.waiting import wait_until
 from sample_mail import LARGE, PASSWORD, SMALL, TINY
@@ -171,6 +172,7 @@ class OneNode(Site):
         self.folder, self.data = self.server.folder, self.server.data
         self.admin, self.port = self.server.admin, self.server.ports["imap"]
         self.env = self.server.env
+        keep_ports(self.server.ports.values())
         self.start()
 
     def admins(self):
@@ -249,6 +251,7 @@ class ThreeNodes(Site):
         self.place = Place(self.folder, made_of(self.folder))
         self.processes, self.children = self.cluster.said, {}
         self.env = self.cluster.env
+        keep_ports(self.cluster.ports)
 
     def admins(self):
         return [self.cluster.admin(n) for n in self.cluster.ids()]

@@ -1,10 +1,12 @@
 """Every file with bodies of a standalone server, which repairs them from its standby."""
 import contextlib
+from unittest import mock
 
 from damage_cases import cases
 from damage_cells import OneNodeRun
 from damage_sites import TOOL_LIMIT
 from file_kinds import Cost
+from lib import compressed
 from lib.bitflips import scrub
 from lib.standbys import LISTEN, Link, Site, standby_port
 from lib.waiting import wait_until
@@ -18,7 +20,8 @@ class RunWithStandby(OneNodeRun):
     def damage_files(self):
         with open(self.site.server.config, "a") as f:
             f.write(LISTEN)
-        self.site.start()
+        with mock.patch.dict(self.site.env, compressed.NEVER):  # The damage precedes a conversion.
+            self.site.start()
         self.standby.join(self.site.admin, [self.link]).start()
         self.write()  # The log retains these messages for the standby.
         self.standby.wait_synced()

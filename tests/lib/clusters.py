@@ -134,7 +134,7 @@ class Cluster:
         os.rename(whose + ".new", whose)  # another worker may read it at any moment
         self.net, self.disks = net, {}
         self.env = dict(os.environ, TIDEMARKD=program or binary(), **(env or {}))
-        self.last_node = last_node
+        self.last_node, self.ports = last_node, free_ports(NODE_PORTS * (last_node + 1))
         self.env.setdefault("ASAN_OPTIONS", "detect_leaks=0:abort_on_error=0:exitcode=99")
         self.env["TIDEMARK_ARGS"] = "--loops %s %s" % (  # The last --loops applies.
             self.env.get("TIDEMARK_LOOPS", LOOPS), self.env.get("TIDEMARK_ARGS", args))
@@ -157,7 +157,7 @@ class Cluster:
                 self.disks["etcd"] = disks.PowerDisk(os.path.join(self.dir, "etcd", "1", "data"))
             self.ops("up", "--nodes", nodes, *(["--etcd", etcd] if etcd else []),
                      "--partitions", partitions,
-                     "--base-port", free_ports(NODE_PORTS * (last_node + 1))[0],
+                     "--base-port", self.ports[0],
                      "--account", "demo:demo",
                      *(["--from", data] if data else []), *["--jmap"] * jmap,
                      *(["--cold", cold] if cold else []), limit=OPS_LIMIT)

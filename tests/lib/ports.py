@@ -26,7 +26,7 @@ class Block:
                 continue
         else:
             raise AssertionError("all blocks of ports are taken")
-        self.next = self.first
+        self.next, self.kept = self.first, set()
 
     def take(self, n):
         """The first of n free ports in a row; those that were given longest ago come first."""
@@ -34,7 +34,7 @@ class Block:
             if self.next + n > self.first + BLOCK:
                 self.next = self.first
             base = self.next
-            busy = [p for p in range(base, base + n) if not is_free(p)]
+            busy = [p for p in range(base, base + n) if p in self.kept or not is_free(p)]
             self.next = busy[-1] + 1 if busy else base + n
             if not busy:
                 return base
@@ -50,3 +50,8 @@ def free_ports(n):
     block = block or Block()
     base = block.take(n)
     return list(range(base, base + n))
+
+
+def keep_ports(ports):
+    """Never gives these out again, for a server that outlives many tests and is often stopped."""
+    block.kept.update(ports)
