@@ -2,6 +2,14 @@
 
 The requests are in lib/outage_requests.py. All of them are sent concurrently, so an outage takes
 about one deadline. The times are those of "What clients notice" in docs/troubleshooting.md.
+
+The table covers only TCP listeners, because each Unix socket shares the code of its TCP listener.
+The manual's other outages have their own tests:
+
+    an OAuth URL     unit/test_key_source.c and blackbox/test_users.py
+    an LDAP server   blackbox/test_ldap.py
+    the relay        blackbox/test_sieve.py and blackbox/test_jmap_sending.py
+    one of two machines without a witness   cluster/test_two_machines.py
 """
 import concurrent.futures
 import contextlib
