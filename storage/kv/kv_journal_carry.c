@@ -169,6 +169,6 @@ int journal_renew(struct kv *kv, uint32_t last)
 	}
 	if (rc < 0 && rc != ERR_NO_SPACE)
 		k->failed = rc;
-	/* On a nearly full disk, journal_tidy() would outdate the header before each further call. */
+	/* On a nearly full disk, journal_tidy() would outdate the header before each new call. */
 	return rc < 0 ? rc : !is_last_step;
 }

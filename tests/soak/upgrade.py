@@ -112,7 +112,8 @@ class Upgrade:
     def compression(self):
         """The log keeps the landing files until the next backup."""
         def uncompressed():
-            folders = [*map(self.site.cluster.data, self.site.cluster.ids()), self.site.standby.data]
+            cluster = self.site.cluster
+            folders = [*map(cluster.data, cluster.ids()), self.site.standby.data]
             return [data for data in folders if not compressed.bytes_in(data, "bulk/*.zst")]
         self.soak.operator.back_up()
         eventually(uncompressed)

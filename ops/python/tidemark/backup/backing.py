@@ -78,7 +78,8 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
 def check(vault: Vault) -> int:
     """Reads everything back."""
     vault.open()
-    progress, problems, count, size = Progress("checking backups", 0, size_text), [], 0, 0
+    progress, count, size = Progress("checking backups", 0, size_text), 0, 0
+    problems: list[str] = []
     details: list[str] = []
     has_bad_files = False
     superseded = 0  # problems that affect only backups before a node's newest
