@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import time
+from pathlib import Path
 
 from tidemark.cluster.cold_trial import MARKER
 
@@ -33,23 +35,36 @@ def measure_nodes(system: TrialSystem, mail_bytes: int) -> Json:
             "backup_per_byte": backup_bytes(system) / mail_bytes}
 
 
+def restart_with_store(system: TrialSystem, store: str, round_text: str) -> None:
+    section = {"after": 0, "bandwidth": 0, "stores": {"main": {"url": "file:" + store}},
+               "test": {"round": round_text, "min-age": 0}}
+    with system.stopped():
+        for data in system.data_folders():
+            path = Path(data, "..", "tidemarkd.yaml")
+            lines = [line for line in path.read_text("utf-8").splitlines()
+                     if not line.startswith("cold:")]
+            path.write_text("\n".join([*lines, "cold: " + json.dumps(section), ""]), "utf-8")
+
+
 def pack_all(system: TrialSystem) -> float:
     """Moves the mail into a store, and returns its size there."""
-    def total(name: str) -> float:
-        return upkeep.metric_sum(system.nodes, name)
+    def total(name: str, **labels: str) -> float:
+        return upkeep.metric_sum(system.nodes, name, **labels)
 
     def sizes() -> tuple[float, float]:
         return total("tidemark_cold_bytes"), total("tidemark_bulk_bytes")
+
+    def is_packing() -> object:
+        before = total("tidemark_cold_bytes", state="live")
+        time.sleep(3 * ROUND_SECONDS)
+        now = total("tidemark_cold_bytes", state="live")
+        return (total("tidemark_cold_due_bytes") or not now or now != before) and [now]
     store = os.path.join(system.server.dir, "store")
     os.mkdir(store)
     open(os.path.join(store, MARKER), "x").close()
-    section = {"after": 0, "bandwidth": 0, "stores": {"main": {"url": "file:" + store}},
-               "test": {"round": "%ds" % ROUND_SECONDS, "min-age": 0}}
-    with system.stopped():
-        for data in system.data_folders():
-            with open(os.path.join(data, "..", "tidemarkd.yaml"), "a", encoding="utf-8") as f:
-                f.write("cold: %s\n" % json.dumps(section))
-    upkeep.wait_while(lambda: total("tidemark_cold_due_bytes") or not sizes()[0], "packing")
+    restart_with_store(system, store, "%ds" % ROUND_SECONDS)
+    upkeep.wait_while(is_packing, "packing")
+    restart_with_store(system, store, "1d")  # With short rounds, a slow machine is never idle.
     upkeep.settle(system.nodes, PACKED_SECONDS, sizes)
     system.admin.post("/accounts", {"name": "erased", "password": system.password})
     upkeep.erase(system.admin, ["erased"])  # rewrites state/, which otherwise keeps some garbage

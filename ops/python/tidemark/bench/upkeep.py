@@ -29,12 +29,12 @@ FOOTER_PADDING = -14  # an offset from the end of an SST file that is verified, 
 DAMAGE_ATTEMPTS = 5
 
 
-def metric(admin: Admin, name: str) -> float:
-    return value(parse(admin.text("GET", "/metrics")), name)
+def metric(admin: Admin, name: str, **labels: str) -> float:
+    return value(parse(admin.text("GET", "/metrics")), name, 0, **labels)
 
 
-def metric_sum(nodes: Sequence[Node], name: str) -> float:
-    return sum(metric(Admin(node["admin"]), name) for node in nodes)
+def metric_sum(nodes: Sequence[Node], name: str, **labels: str) -> float:
+    return sum(metric(Admin(node["admin"]), name, **labels) for node in nodes)
 
 
 def read_process(node: Node) -> Reading:
