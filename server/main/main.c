@@ -421,10 +421,7 @@ static void *end_anyway(void *data)
 
 static void bound_the_end(void)
 {
-	pthread_t thread;
-
-	if (thread_start(&thread, end_anyway, NULL) == OK)
-		(void)pthread_detach(thread);
+	(void)thread_start_detached(end_anyway, NULL);
 }
 
 static int mark_restored(const struct config *config, const struct options *o)

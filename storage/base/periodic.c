@@ -24,6 +24,7 @@ struct periodic {
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	_Atomic bool is_canceled, is_woken, has_ended;
+	bool is_abandoned;
 };
 
 static void raise_flag(struct periodic *p, _Atomic bool *flag)
@@ -62,8 +63,11 @@ static void *run_rounds(void *data)
 		pthread_cond_broadcast(&p->changed); /* for periodic_await() */
 		wait_for(p, &p->is_woken, &p->is_canceled, wait_ms);
 	}
+	if (p->is_abandoned)
+		(void)pthread_detach(pthread_self());
+	atomic_store(&p->has_ended, true);
+	pthread_cond_broadcast(&p->changed);
 	pthread_mutex_unlock(&p->lock);
-	raise_flag(p, &p->has_ended);
 	return NULL;
 }
 
@@ -132,13 +136,13 @@ bool periodic_stop_within(struct periodic *p, uint64_t ms)
 		return true;
 	pthread_mutex_lock(&p->lock);
 	wait_for(p, &p->has_ended, &p->has_ended, ms);
+	bool has_ended = atomic_load(&p->has_ended);
+
+	p->is_abandoned = !has_ended;
 	pthread_mutex_unlock(&p->lock);
-	if (!atomic_load(&p->has_ended)) {
-		(void)pthread_detach(p->thread);
-		return false;
-	}
-	periodic_stop(p);
-	return true;
+	if (has_ended)
+		periodic_stop(p);
+	return has_ended;
 }
 
 void periodic_free(struct periodic **pp)

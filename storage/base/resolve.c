@@ -148,16 +148,12 @@ static bool is_sure(const struct resolve_entry *e)
 
 static void look_again(struct resolve_entry *e)
 {
-	pthread_t thread;
-
 	if (e->looks || book.threads >= RESOLVE_THREADS_MAX || !is_old(e, e->asked_ms))
 		return;
 	e->looks = true;
 	book.threads++;
-	if (thread_start(&thread, look_main, e) == OK) {
-		(void)pthread_detach(thread);
+	if (thread_start_detached(look_main, e) == OK)
 		return;
-	}
 	e->looks = false;
 	book.threads--;
 }

@@ -19,15 +19,35 @@ enum {
 	PROMPT_SLICE_NS = 100 * 1000, /* the least that Linux takes */
 };
 
-int thread_start(pthread_t *ret, void *(*run)(void *data), void *data)
+static int create_thread(pthread_t *ret, const pthread_attr_t *attributes, void *(*run)(void *data),
+			 void *data)
 {
 	sigset_t all, before;
 
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	int rc = pthread_create(ret, NULL, run, data);
+	int rc = pthread_create(ret, attributes, run, data);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return rc == 0 ? OK : ERR_IO;
+}
+
+int thread_start(pthread_t *ret, void *(*run)(void *data), void *data)
+{
+	return create_thread(ret, NULL, run, data);
+}
+
+int thread_start_detached(void *(*run)(void *data), void *data)
+{
+	pthread_attr_t attributes;
+	pthread_t thread;
+
+	if (pthread_attr_init(&attributes) != 0)
+		return ERR_IO;
+	(void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+	int rc = create_thread(&thread, &attributes, run, data);
+
+	(void)pthread_attr_destroy(&attributes);
+	return rc;
 }
 
 struct timespec thread_deadline_ns(uint64_t ns)

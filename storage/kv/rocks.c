@@ -255,19 +255,17 @@ static bool wait_for_flush(struct rocks *r)
 
 static int flush_all(struct rocks *r)
 {
-	pthread_t thread;
 	int rc = count_flush(r);
 
 	if (rc < 0)
 		return rc;
 	atomic_fetch_add(&r->users, 1);
 	set_flushing(r, true);
-	if (thread_start(&thread, flush_run, r) != OK) {
+	if (thread_start_detached(flush_run, r) != OK) {
 		set_flushing(r, false);
 		atomic_fetch_sub(&r->users, 1);
 		return ERR_NO_SPACE;
 	}
-	(void)pthread_detach(thread);
 	if (!wait_for_flush(r) || rocks_flushes_found(r) != r->flushes) {
 		(void)rocks_broken(r);
 		break_off(r, ERR_NO_SPACE);
@@ -371,7 +369,6 @@ static int rewrite_start(struct rocks *r, struct rewrite *w)
 	rocksdb_writebatch_t *b = rocksdb_writebatch_create();
 	static const char padding[64]; /* no row's key ends with that many NUL bytes */
 	struct buf key = { 0 };
-	pthread_t thread;
 
 	buf_put_span(&key, buf_span(&w->range.lo));
 	buf_put(&key, padding, sizeof(padding));
@@ -385,12 +382,11 @@ static int rewrite_start(struct rocks *r, struct rewrite *w)
 		return rc;
 	atomic_fetch_add(&r->users, 1);
 	w->holders++;
-	if (thread_start(&thread, rewrite_run, w) != OK) {
+	if (thread_start_detached(rewrite_run, w) != OK) {
 		w->holders--;
 		atomic_fetch_sub(&r->users, 1);
 		return ERR_NO_MEMORY;
 	}
-	(void)pthread_detach(thread);
 	while (w->holders > 1 && rocks_flushes_found(r) != r->flushes && !has_error(r))
 		wait_some(REWRITE_POLL_MILLISECONDS);
 	return rocks_broken(r);

@@ -89,14 +89,11 @@ static void *bury_run(void *data)
 
 void rocks_bury(struct rocks *r, const char *away)
 {
-	pthread_t thread;
-
 	if (away != NULL)
 		r->away = mem_strdup(away);
 	atomic_fetch_add(&unburied, 1);
 	atomic_fetch_add(&undeleted, 1);
-	if (thread_start(&thread, bury_run, r) == OK)
-		(void)pthread_detach(thread);
+	(void)thread_start_detached(bury_run, r);
 }
 
 void rocks_close(struct rocks *r)

@@ -266,7 +266,6 @@ static int file_job_result(struct file_job *j, struct object_attempt *a)
 static struct file_job *start_file_job(struct file_store *s, const struct object_attempt *a)
 {
 	size_t abandoned = s->abandoned_bytes;
-	pthread_t thread;
 
 	if (a->method == OBJECT_PUT && abandoned > 0 &&
 	    abandoned + a->data.bytes > ABANDONED_MAX_BYTES)
@@ -283,10 +282,8 @@ static struct file_job *start_file_job(struct file_store *s, const struct object
 	pthread_mutex_init(&j->lock, NULL);
 	pthread_cond_init(&j->done, NULL);
 	(void)g_atomic_rc_box_acquire(j);
-	if (++s->jobs <= FILE_JOBS_MAX && thread_start(&thread, run_file_job, j) == OK) {
-		(void)pthread_detach(thread);
+	if (++s->jobs <= FILE_JOBS_MAX && thread_start_detached(run_file_job, j) == OK)
 		return j;
-	}
 	g_atomic_rc_box_release(j);
 	g_atomic_rc_box_release_full(j, clear_file_job);
 	return NULL;
