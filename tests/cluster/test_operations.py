@@ -114,7 +114,7 @@ def test_more_log_is_retained_only_while_a_replica_is_absent(make_cluster):
 @pytest.mark.slow
 def test_a_restarted_follower_retains_the_log_for_an_absent_replica(make_cluster):
     """The machine has been up for longer than the log is retained."""
-    seconds = int(time.clock_gettime(time.CLOCK_BOOTTIME))
+    seconds = max(int(time.clock_gettime(time.CLOCK_BOOTTIME)), 300)
     cluster = make_cluster(partitions=32, env={
         "TIDEMARK_UNFLUSHED_SECONDS": "1", "TIDEMARK_BULK_FILE_BYTES": "1000000",
         "TIDEMARK_ABSENT_REPLICA_SECONDS": str(seconds)})
