@@ -163,20 +163,6 @@ static void run_write(struct snapshot_work *w)
 		r->result = write_one(r);
 }
 
-/* The next part of what was written; `piece` is scratch. */
-static int verify_some(struct snapshot_receiver *r, uint8_t *piece)
-{
-	struct row_stream stream = { r->ways.db->state_kv, NULL, r->sink.to };
-	uint64_t end = r->place.offset + SNAPSHOT_VERIFY_BYTES;
-	size_t bytes;
-	int rc = OK;
-
-	while (rc == OK && !row_place_is_end(&r->place) && r->place.offset < end)
-		rc = row_stream_next_whole(&stream, (struct chunk_substitute){ 0 }, &r->place,
-					   piece, &bytes);
-	return rc;
-}
-
 static int verify_end(struct snapshot_receiver *r)
 {
 	struct row_stream stream = { r->ways.db->state_kv, NULL, r->sink.to };
@@ -196,11 +182,11 @@ static int verify_end(struct snapshot_receiver *r)
 static void run_verify(struct snapshot_work *w)
 {
 	struct snapshot_receiver *r = receiver_of(w);
-	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
+	const struct row_stream stream = { r->ways.db->state_kv, NULL, r->sink.to };
 
 	r->result = row_sink_finish(&r->sink);
 	if (r->result == OK)
-		r->result = verify_some(r, piece);
+		r->result = row_stream_skip(&stream, &r->place, SNAPSHOT_VERIFY_BYTES);
 	if (r->result == OK && row_place_is_end(&r->place))
 		r->result = verify_end(r);
 	/* The rows that the snapshot replaces may have the last intact copy of a chunk. */
@@ -211,7 +197,6 @@ static void run_verify(struct snapshot_work *w)
 		r->result = row_sink_persist(&r->sink);
 	if (r->result == OK && row_place_is_end(&r->place) && r->index != NULL)
 		r->index_result = index_import_finish(r->index);
-	free(piece);
 }
 
 static void run_delete(struct snapshot_work *w)

@@ -64,26 +64,13 @@ static int apply_queued(struct staging *s)
 	return rc;
 }
 
-static int read_back(struct staging *s)
-{
-	const struct row_stream rows = { .state = s->db->state_kv, .p = s->sink.to };
-	uint64_t end =
-		s->verified.offset + TEST_BOUND("TIDEMARK_VERIFY_BYTES", SNAPSHOT_VERIFY_BYTES);
-	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
-	size_t bytes;
-	int rc = OK;
-
-	while (rc == OK && !row_place_is_end(&s->verified) && s->verified.offset < end)
-		rc = row_stream_next_whole(&rows, (struct chunk_substitute){ 0 }, &s->verified,
-					   piece, &bytes);
-	free(piece);
-	return rc;
-}
-
 int staging_verify(struct staging *s)
 {
+	const struct row_stream rows = { .state = s->db->state_kv, .p = s->sink.to };
+
 	assert(staging_is_verifying(s));
-	int rc = read_back(s);
+	int rc = row_stream_skip(&rows, &s->verified,
+				 TEST_BOUND("TIDEMARK_VERIFY_BYTES", SNAPSHOT_VERIFY_BYTES));
 
 	if (rc < 0 || !row_place_is_end(&s->verified))
 		return rc;

@@ -33,8 +33,8 @@ void staging_free(struct staging **s);
  * After an error, the snapshot is useless. */
 int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer);
 int staging_take_entries(struct staging *s, struct entries *entries);
-/* Compares the next part of the rows with the stream. All of a large partition would take so long
- * that the main site would release its other snapshots. An error means the same as above. */
+/* Compares the next part of the rows with the stream. During one call for a whole large partition,
+ * the main site would release its other snapshots. An error means the same as above. */
 int staging_verify(struct staging *s);
 /* Ends the current file of bodies, for which an erasure would wait. The transfer can continue. */
 int staging_pause(struct staging *s);

@@ -2,6 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/mem.h"
 #include "storage/bodies/bulk_mover.h"
 #include "storage/bodies/kv_bulk.h"
 #include "storage/state/generation.h"
@@ -62,6 +63,20 @@ int row_stream_next_whole(const struct row_stream *s, struct chunk_substitute su
 	if (substitute.fn == NULL)
 		substitute.fn = substitute_nothing;
 	return next_piece(s, substitute, at, out, ret);
+}
+
+int row_stream_skip(const struct row_stream *s, struct row_place *at, uint64_t bytes)
+{
+	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
+	uint64_t end = at->offset + bytes;
+	size_t piece_bytes;
+	int rc = OK;
+
+	while (rc == OK && !row_place_is_end(at) && at->offset < end)
+		rc = row_stream_next_whole(s, (struct chunk_substitute){ 0 }, at, piece,
+					   &piece_bytes);
+	free(piece);
+	return rc;
 }
 
 int row_stream_applied(const struct row_stream *s, struct log_pos *ret)

@@ -39,6 +39,8 @@ int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *o
  * function, it is streamed as lost. */
 int row_stream_next_whole(const struct row_stream *s, struct chunk_substitute substitute,
 			  struct row_place *at, uint8_t *out, size_t *ret);
+/* Advances *at by about `bytes` without keeping them, so that its checksum can be compared. */
+int row_stream_skip(const struct row_stream *s, struct row_place *at, uint64_t bytes);
 /* C of a generation: the seq and version in its partition row; {0, 0}: it has none. */
 int row_stream_applied(const struct row_stream *s, struct log_pos *ret);
 
