@@ -13,7 +13,7 @@ from lib import compressed, disks, erasure, history
 from lib.backups import Place, expunge, next_second
 from lib.bitflips import (append_all, assert_consistent, bodies, files, flip_in_mail, random_mail,
                           scrub, write_to_files)
-from lib.compressed import (AS_RELEASED, NEVER, SOON, await_compression, bytes_in,
+from lib.compressed import (AS_RELEASED, CONVERTED, NEVER, SOON, await_compression, bytes_in,
                             files_by_partition, wordy_mail)
 from lib.server import Server, with_hooks
 from lib.waiting import let_time_pass, wait_until
@@ -23,7 +23,6 @@ from tidemark.migrate.admin import Admin
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("examines the files of bulk/")]
 
 LARGE = 100_000  # one chunk
-CONVERTED = "large bodies have been moved from state/ to bulk/"
 STALLED = "large bodies stay in state/ until more disk space is free"
 LIMIT = compressed.LIMIT_SECONDS
 

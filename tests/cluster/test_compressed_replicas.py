@@ -6,8 +6,8 @@ import pytest
 
 from accidents import mounted
 from lib.bitflips import append_all, files, flip_anywhere, flip_in_mail, random_mail, scrub
-from lib.compressed import (AS_RELEASED, LIMIT_SECONDS, NEVER, SOON, await_compression, bytes_in,
-                            wordy_mail)
+from lib.compressed import (AS_RELEASED, CONVERTED, LIMIT_SECONDS, NEVER, SOON, await_compression,
+                            bytes_in, wordy_mail)
 from lib.lost_bodies import erase
 from lib.server import with_hooks
 from lib.waiting import wait_until
@@ -53,7 +53,7 @@ def test_the_old_format_stays_until_finalize(make_cluster):
 
     flip_in_mail(cluster.data(2), "state/*.blob", mails[-1])  # The conversion meets it first.
     cluster.ops("finalize")
-    wait_until(lambda: all("large bodies have been moved" in cluster.log(n) for n in cluster.ids()),
+    wait_until(lambda: all(CONVERTED in cluster.log(n) for n in cluster.ids()),
                LIMIT_SECONDS, 0.5)
     assert all(bytes_in(cluster.data(n), "state/*.blob") < LARGE for n in cluster.ids())
     assert_repaired(cluster, [(account, mails)])

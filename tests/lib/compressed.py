@@ -24,6 +24,7 @@ MAGIC = re.compile(re.escape(bytes.fromhex("5d2a4d18")))
 FRAME_MAGIC = re.compile(re.escape(bytes.fromhex("28b52ffd")))
 FIXED_BYTES, CHUNK_MAX_BYTES, BLOCK_MAX_BYTES = 32, 192 << 10, 4 << 20
 LIMIT_SECONDS = 180
+CONVERTED = "large bodies have been moved from state/ to bulk/"
 
 
 class Record(NamedTuple):

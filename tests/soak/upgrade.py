@@ -11,6 +11,7 @@ import sessions
 from audits import AUDITS, eventually, read_folders
 from lib import compressed, history
 from lib.bitflips import bodies
+from lib.compressed import CONVERTED
 from lib.imapc import Lit
 from model import LOCAL_DATE, User
 from sites import COMMAND_LIMIT, PARTITIONS
@@ -27,7 +28,6 @@ EARLY_AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesiev
 LATE_KINDS = {"client lmtp-retry", "action delete-and-restore", "action restore-domain",
               *("audit " + name for name in AUDITS if name not in EARLY_AUDITS)}
 ARCHIVED_MESSAGES, ARCHIVED_BYTES = 4, 300_000
-CONVERTED = "large bodies have been moved from state/ to bulk/"
 
 
 class Upgrade:
