@@ -9,8 +9,8 @@
 
 /* On 0 *ret runs run(data), and the caller joins it. ERR_IO: the system gives no more threads. */
 int thread_start(pthread_t *ret, void *(*run)(void *data), void *data);
-/* Works like thread_start() for a thread that nobody joins. Never call pthread_detach() on another
- * thread: if that ends at the same moment, the C library can read its unmapped stack. */
+/* Works like thread_start() for a thread that is never joined. Do not call pthread_detach() on
+ * another thread: if that ends at the same moment, the C library can read its unmapped stack. */
 int thread_start_detached(void *(*run)(void *data), void *data);
 
 /* Returns the time of CLOCK_MONOTONIC at which a wait of this length ends. */

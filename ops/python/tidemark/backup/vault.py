@@ -211,8 +211,8 @@ class Share:
                       for name in names if re.fullmatch(r"\d{8}T\d{6}Z\.json", name))
 
     def is_whole(self, at: int) -> bool:
-        """Returns True if the run lacks at most some large messages that the previous run lacks
-        too. A new landing file has only new messages, but a new compressed file has older ones."""
+        """Returns True unless the run lacks a file for which the previous run could stand in. A new
+        landing file has only new messages, but a new compressed file has older ones."""
         with suppress(Trouble):
             absent = [name for name, content in self.run(at).files.items()
                       if not name.endswith(LANDING_FILE) and not self.is_stored(content)]
