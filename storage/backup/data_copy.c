@@ -10,6 +10,7 @@
 #include "storage/datadir/identity_locks.h"
 #include "storage/log/log_hold.h"
 #include "storage/log/marks.h"
+#include "storage/state/generation.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -246,6 +247,19 @@ static int read_applied(struct data_copy *c)
 	return rc;
 }
 
+/* A partition can be dropped while the flusher is held, and its rows then begin anew. */
+static bool was_dropped(const struct data_copy *c, partition_id p)
+{
+	struct generation_pointer pointer;
+	struct log_pos applied;
+
+	return generation_pointer_read(c->db->state_kv, p, &pointer) == OK &&
+	       generation_applied(c->db->state_kv, NULL, (struct pgen){ p, pointer.generation },
+				  &applied) == OK &&
+	       !log_pos_reaches(applied, c->at[p.v]);
+}
+
+/* Follows the checkpoint, so that no mark promises more than its rows have. */
 static int write_marks(const struct data_copy *c)
 {
 	char path[PATH_MAX_BYTES + 32];
@@ -253,9 +267,9 @@ static int write_marks(const struct data_copy *c)
 
 	(void)snprintf(path, sizeof(path), "%s/marks", c->made);
 	int rc = marks_open(path, c->db->identity.partitions, &marks);
-	for (unsigned i = 0; rc == OK && i < c->db->identity.partitions; i++)
-		if (c->at[i].seq.v > 0)
-			marks_set(marks, (partition_id){ (uint16_t)i }, c->at[i]);
+	for (partition_id p = { 0 }; rc == OK && p.v < c->db->identity.partitions; p.v++)
+		if (c->at[p.v].seq.v > 0 && !was_dropped(c, p))
+			marks_set(marks, p, c->at[p.v]);
 	if (rc == OK)
 		rc = marks_write(marks);
 	if (rc == OK)
@@ -318,9 +332,9 @@ static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_hel
 
 	*ret_held = rc == OK && hold_begins(c, before);
 	if (rc == OK)
-		rc = write_marks(c);
-	if (rc == OK)
 		rc = kv_copy(c->db->state_kv, c->made);
+	if (rc == OK)
+		rc = write_marks(c);
 	flusher_go_on(c->db->flusher);
 	return rc;
 }
