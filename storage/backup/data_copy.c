@@ -34,6 +34,7 @@ struct data_copy {
 	struct log_pos *at;                  /* C of each partition, or less */
 	char name[DATA_COPY_NAME_BYTES + 1]; /* of the last one that was taken; empty: the log is
 						not kept since then */
+	struct log_pos *named_at;            /* C of each partition in that one */
 	uint32_t uidvalidity;
 	char after[DATA_COPY_NAME_BYTES + 1];
 
@@ -98,7 +99,7 @@ static bool read_copied(struct data_copy *c, FILE *f)
 		struct log_bounds b;
 
 		log_bounds(c->db->log, (partition_id){ (uint16_t)i }, &b);
-		whole = read_place(f, &c->at[i]) && b.base.seq.v <= c->at[i].seq.v;
+		whole = read_place(f, &c->named_at[i]) && b.base.seq.v <= c->named_at[i].seq.v;
 	}
 	if (whole)
 		(void)snprintf(c->name, sizeof(c->name), "%.*s", (int)strcspn(name, "\n"), name);
@@ -136,7 +137,7 @@ static void hold_again(struct data_copy *c)
 	c->taken_at = written;
 	read_times(c, f);
 	if (clock_real_seconds() < written + LOG_HOLD_MAX_SECONDS && read_copied(c, f))
-		log_hold_set(log_hold_of(c->db->log), c->at);
+		log_hold_set(log_hold_of(c->db->log), c->named_at);
 	(void)fclose(f);
 }
 
@@ -203,6 +204,7 @@ struct data_copy *data_copy_new(struct db *db, const char *dir)
 	(void)pthread_cond_init(&c->changed, &attr);
 	(void)pthread_condattr_destroy(&attr);
 	c->at = mem_zalloc(db->identity.partitions, sizeof(*c->at));
+	c->named_at = mem_zalloc(db->identity.partitions, sizeof(*c->named_at));
 	hold_again(c);
 	c->is_inherited = !remove_if_unused(c);
 	return c;
@@ -278,26 +280,29 @@ static int write_marks(const struct data_copy *c)
 	return rc;
 }
 
-/* Is the log kept since the copy before? If not, it is from now on, for the next one. */
-static bool hold_begins(struct data_copy *c, struct log_pos *before)
+/* Unless the log is kept since the copy that was taken last, it is from now on, for the next one. */
+static void renew_hold(struct data_copy *c)
 {
 	struct log_hold *h = log_hold_of(c->db->log);
+	unsigned count = c->db->identity.partitions;
+	g_autofree struct log_pos *held = g_new(struct log_pos, count);
 
-	if (log_hold_get(h, before))
-		return true;
+	if (c->name[0] != '\0' && log_hold_get(h, held) &&
+	    memcmp(held, c->named_at, count * sizeof(held[0])) == 0)
+		return;
 	c->name[0] = '\0';
 	log_hold_set(h, c->at);
-	return false;
 }
 
 /* The copy is as good without them. */
-static void add_changes(struct data_copy *c, const struct log_pos *before)
+static void add_changes(struct data_copy *c)
 {
 	char path[PATH_MAX_BYTES + 32];
 
 	(void)snprintf(path, sizeof(path), "%s/changes", c->made);
-	if (c->name[0] != '\0' && changes_write(c->db, before, c->at, path) == OK)
+	if (c->name[0] != '\0' && changes_write(c->db, c->named_at, c->at, path) == OK)
 		memcpy(c->after, c->name, sizeof(c->after));
+	log_hold_propose(log_hold_of(c->db->log), c->at);
 }
 
 /* Holds the flusher, also after an error, and reads C. A follower has every acknowledged change in
@@ -326,11 +331,12 @@ static int hold_after_commits(struct data_copy *c)
 }
 
 /* state/ and what belongs to it, while nothing is written there. */
-static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_held)
+static int copy_state(struct data_copy *c)
 {
 	int rc = hold_after_commits(c);
 
-	*ret_held = rc == OK && hold_begins(c, before);
+	if (rc == OK)
+		renew_hold(c);
 	if (rc == OK)
 		rc = kv_copy(c->db->state_kv, c->made);
 	if (rc == OK)
@@ -339,30 +345,28 @@ static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_hel
 	return rc;
 }
 
-static int make_parts(struct data_copy *c, struct log_pos *before)
+static int make_parts(struct data_copy *c)
 {
-	bool held = false;
 	int rc = file_make_dir(c->made);
 
 	c->after[0] = '\0';
 	if (rc == OK)
-		rc = copy_state(c, before, &held);
-	if (rc == OK)
-		CRASH_POINT("copy.linked");
-	if (held && rc == OK)
-		add_changes(c, before);
-	return rc == OK ? link_small(c) : rc;
+		rc = copy_state(c);
+	if (rc < 0)
+		return rc;
+	CRASH_POINT("copy.linked");
+	add_changes(c);
+	return link_small(c);
 }
 
 static void *run(void *data)
 {
 	struct data_copy *c = data;
-	struct log_pos *before = mem_zalloc(c->db->identity.partitions, sizeof(*before));
 
 	(void)file_remove_tree(c->made);
 	(void)file_remove_tree(c->path);
-	int rc = make_parts(c, before);
-	free(before);
+	int rc = make_parts(c);
+
 	if (rc == OK)
 		rc = file_rename(c->made, c->path);
 	if (rc < 0)
@@ -401,6 +405,7 @@ void data_copy_free(struct data_copy **cc)
 	(void)pthread_mutex_unlock(&c->lock);
 	(void)pthread_cond_destroy(&c->changed);
 	(void)pthread_mutex_destroy(&c->lock);
+	free(c->named_at);
 	free(c->at);
 	free(c);
 	*cc = NULL;
@@ -436,6 +441,7 @@ int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest, bool 
 	int rc = c->state == DATA_COPY_READY ? write_copied(c, name, is_complete) : ERR_NOT_FOUND;
 	if (rc == OK) {
 		memcpy(c->name, name, bytes + 1);
+		memcpy(c->named_at, c->at, c->db->identity.partitions * sizeof(c->at[0]));
 		if (is_complete)
 			c->taken_at = clock_real_seconds();
 		c->is_incomplete = !is_complete;

@@ -73,8 +73,10 @@ static bool review_hold(struct log *l, struct log_cost bounds)
 	if (cost.disk_bytes <= MAX(bounds.disk_bytes, min_bytes) &&
 	    cost.row_bytes <= bounds.row_bytes && cost.entries <= bounds.entries)
 		return false;
-	log_hold_release_at(l->hold, from);
-	return true;
+	if (log_hold_give_up(l->hold, from))
+		return true;
+	log_resume_truncations(l);
+	return false;
 }
 
 /* Returns the largest share for which the amounts, each limited to it, add up to `bound` at most.

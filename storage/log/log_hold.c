@@ -13,7 +13,8 @@ struct log_hold {
 	pthread_mutex_t lock; /* of: */
 	bool holds;
 	bool has_delayed; /* a truncation */
-	struct log_pos *from;
+	bool has_proposal;
+	struct log_pos *from, *proposed;
 	uint64_t until_ms;
 };
 
@@ -23,6 +24,7 @@ struct log_hold *log_hold_new(unsigned partitions)
 
 	h->partitions = partitions;
 	h->from = mem_zalloc(partitions, sizeof(h->from[0]));
+	h->proposed = mem_zalloc(partitions, sizeof(h->proposed[0]));
 	(void)pthread_mutex_init(&h->lock, NULL);
 	return h;
 }
@@ -34,6 +36,7 @@ void log_hold_free(struct log_hold **hh)
 	if (h == NULL)
 		return;
 	(void)pthread_mutex_destroy(&h->lock);
+	free(h->proposed);
 	free(h->from);
 	free(h);
 	*hh = NULL;
@@ -44,7 +47,16 @@ void log_hold_set(struct log_hold *h, const struct log_pos *from)
 	(void)pthread_mutex_lock(&h->lock);
 	memcpy(h->from, from, h->partitions * sizeof(from[0]));
 	h->holds = true;
+	h->has_proposal = false;
 	h->until_ms = clock_boot_ms() + LOG_HOLD_MAX_SECONDS * UINT64_C(1000);
+	(void)pthread_mutex_unlock(&h->lock);
+}
+
+void log_hold_propose(struct log_hold *h, const struct log_pos *from)
+{
+	(void)pthread_mutex_lock(&h->lock);
+	memcpy(h->proposed, from, h->partitions * sizeof(from[0]));
+	h->has_proposal = true;
 	(void)pthread_mutex_unlock(&h->lock);
 }
 
@@ -65,12 +77,20 @@ bool log_hold_get(struct log_hold *h, struct log_pos *ret)
 	return holds;
 }
 
-void log_hold_release_at(struct log_hold *h, const struct log_pos *from)
+bool log_hold_give_up(struct log_hold *h, const struct log_pos *from)
 {
+	size_t bytes = h->partitions * sizeof(from[0]);
+
 	(void)pthread_mutex_lock(&h->lock);
-	if (memcmp(h->from, from, h->partitions * sizeof(from[0])) == 0)
-		h->holds = false;
+	if (memcmp(h->from, from, bytes) == 0) {
+		h->holds = h->holds && h->has_proposal;
+		h->has_proposal = false;
+		memcpy(h->from, h->proposed, bytes);
+	}
+	bool has_ended = !h->holds;
+
 	(void)pthread_mutex_unlock(&h->lock);
+	return has_ended;
 }
 
 /* Under the lock. What was let go of once is a gap: it is over until the next copy. */

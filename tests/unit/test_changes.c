@@ -1,8 +1,13 @@
 /* What came between two copies of a data directory is replayed up to a moment. */
+#include "tests/unit/await.h"
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/backup/changes.h"
+#include "storage/backup/data_copy.h"
+#include "storage/log/log_budget.h"
 #include "storage/log/log_hold.h"
+#include "storage/log/marks.h"
+#include "storage/state/generation.h"
 
 #include <string.h>
 
@@ -178,6 +183,77 @@ START_TEST(the_log_is_kept_for_the_next_copy)
 }
 END_TEST
 
+static void fill_and_apply(struct db *db)
+{
+	struct db_partition facts;
+
+	fill(db);
+	for (partition_id p = { 1 }; p.v < PARTITIONS; p.v++)
+		ck_assert_int_eq(changes_settle(db, p, &facts), OK);
+}
+
+static struct data_copy_facts make_copy(struct data_copy *copy)
+{
+	struct data_copy_facts facts;
+
+	ck_assert_int_eq(data_copy_begin(copy), OK);
+	await((data_copy_look(copy, &facts), facts.state != DATA_COPY_IN_WORK));
+	ck_assert_int_eq(facts.state, DATA_COPY_READY);
+	return facts;
+}
+
+/* The pointer on the disk changes before the store learns of it. */
+START_TEST(a_copy_promises_nothing_for_a_partition_that_is_being_dropped)
+{
+	struct fixture_dir d = dir_make();
+	struct db *db = db_make(&d);
+	struct data_copy *copy = data_copy_new(db, d.path);
+	const struct pgen empty = { { 1 }, GENERATION_FIRST + 1 };
+	struct marks *marks = NULL;
+	char path[128];
+
+	fill_and_apply(db);
+	ck_assert_int_eq(generation_install(db->state_kv, empty, (struct log_pos){ 0 }), OK);
+	snprintf(path, sizeof(path), "%s/marks", make_copy(copy).path);
+	ck_assert_int_eq(marks_open_read_only(path, PARTITIONS, &marks), OK);
+	ck_assert_uint_eq(marks_get(marks, (partition_id){ 1 }).seq.v, 0);
+	ck_assert_uint_eq(marks_get(marks, (partition_id){ 2 }).seq.v, ENTRIES);
+	marks_close(&marks);
+	data_copy_free(&copy);
+	db_close(&db);
+	dir_remove(&d);
+}
+END_TEST
+
+START_TEST(a_running_backup_keeps_its_log_when_the_older_log_exceeds_the_budget)
+{
+	const bool does_backup_succeed = _i == 1;
+	struct fixture_dir d = dir_make();
+	struct db *db = db_make(&d);
+	struct data_copy *copy = data_copy_new(db, d.path);
+	struct log_pos held[PARTITIONS];
+
+	make_copy(copy);
+	ck_assert_int_eq(data_copy_taken(copy, "first", 0, true), OK);
+	fill_and_apply(db);
+	struct data_copy_facts running = make_copy(copy);
+
+	ck_assert_str_eq(running.after, "first");
+	ck_assert(!log_budget_review(db->log, (struct log_cost){ UINT64_MAX, UINT64_MAX, 1 }));
+	ck_assert_int_eq(log_step(db->log), OK);
+	ck_assert(log_hold_get(log_hold_of(db->log), held));
+	ck_assert_uint_eq(held[1].seq.v, ENTRIES);
+	if (does_backup_succeed)
+		ck_assert_int_eq(data_copy_taken(copy, "second", 0, true), OK);
+	struct data_copy_facts next = make_copy(copy);
+
+	ck_assert_str_eq(next.after, does_backup_succeed ? "second" : "");
+	data_copy_free(&copy);
+	db_close(&db);
+	dir_remove(&d);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("changes");
@@ -188,6 +264,9 @@ int main(void)
 	tcase_add_test(c, up_to_a_moment);
 	tcase_add_test(c, what_is_no_file_of_changes_is_refused);
 	tcase_add_test(c, the_log_is_kept_for_the_next_copy);
+	tcase_add_test(c, a_copy_promises_nothing_for_a_partition_that_is_being_dropped);
+	tcase_add_loop_test(c, a_running_backup_keeps_its_log_when_the_older_log_exceeds_the_budget,
+			    0, 2);
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_ENV);
 	int failed = srunner_ntests_failed(r);
