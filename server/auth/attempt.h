@@ -1,5 +1,6 @@
-/* attempt.h: one attempt to log in, for auth_attempt.c, which talks to its client, and
- * auth_account.c, which finds out whom it is about. */
+/* attempt.h: one attempt to log in, for auth_attempt.c, which talks to its client,
+ * auth_account.c, which finds out whom it is about, and auth_external.c, which asks the external
+ * server. */
 #ifndef SERVER_AUTH_ATTEMPT_H
 #define SERVER_AUTH_ATTEMPT_H
 
@@ -154,11 +155,21 @@ void attempt_give(struct auth_attempt *t, const Tm__AccountRow *row);
 
 /* The throttle lets it pass: find what the account has, and go on with attempt_step(). */
 void attempt_look_up(struct auth_attempt *t);
+/* It is right: find the account that it gets, and finish. */
+void attempt_enter(struct auth_attempt *t);
+/* Reads the row of the account that is entered, once attempt_enter() has allowed that. */
+void attempt_find_entered(struct auth_attempt *t);
+
+/* ---- auth_external.c ---- */
+
 /* Another server has to say whether it is right, or whose token it is: ask it. */
 void attempt_ask(struct auth_attempt *t);
 /* The password is wrong. */
 void attempt_refuse(struct auth_attempt *t);
-/* It is right: find the account that it gets, and finish. */
-void attempt_enter(struct auth_attempt *t);
+/* Asks whether the user may still log in. Returns false if there is no need, and the caller
+ * continues. */
+bool attempt_ask_for_access(struct auth_attempt *t);
+/* Frees an attempt whose loop has ended while it was ASKING. */
+void attempt_on_loop_gone(void *data);
 
 #endif

@@ -2,14 +2,12 @@
  *
  *	attempt_look_up()  READING: the row of who logs in, and with it the verifier or hash that
  *	                   he has to fit. Who has none here may be known to another server
- *	                   (server/users):
- *	attempt_ask()      ASKING: it says whether the password is right, or whose token it is
+ *	                   (auth_external.c)
  *	attempt_enter()    he is right. Who acts for another, or was not here at the beginning, gets
  *	                   the row of the account that he enters: READING again; if it is not there
  *	                   and may be made, ASKING newcomer.h, and READING once more */
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
-#include "server/auth/login_share.h"
 #include "server/auth/newcomer.h"
 #include "server/auth/userdb_follow.h"
 #include "server/config/namespaces.h"
@@ -27,9 +25,6 @@
 #include <assert.h>
 #include <glib.h>
 #include <openssl/crypto.h>
-#include <openssl/rand.h>
-#include <stdlib.h>
-#include <xxhash.h>
 
 /* ---- what the account has ---- */
 
@@ -327,225 +322,6 @@ void attempt_look_up(struct auth_attempt *t)
 	}
 }
 
-/* ---- another server ---- */
-
-/* The other server may call him in another way ("joe" is joe@example.org). A token is for whom it
- * says, and for nobody else; and whom a master user is called is what makes him one. */
-static bool take_called(struct auth_attempt *t, const char *called)
-{
-	struct buf name = { 0 };
-	bool good = called != NULL && account_name_normalise(span_str(called), &name) == OK;
-
-	buf_putc(&name, '\0');
-	bool same = good && strcmp(name.at, t->name.at) == 0;
-	if ((sasl_takes_tokens(t->sasl) && t->name.at[0] != '\0') || t->acts_for.bytes != 0)
-		good = good && account_name_same(name.at, t->name.at);
-	if (good && !same) {
-		g_free(t->login_name);
-		t->login_name = g_strdup(t->name.at);
-		buf_reset(&t->name);
-		buf_put_span(&t->name, buf_span(&name));
-		t->who.id.v = 0; /* that was the row of another */
-	}
-	buf_free(&name);
-	return good;
-}
-
-static bool is_wrong(const struct users_answer *a)
-{
-	return a->said == USERS_NO || a->guessed;
-}
-
-/* Its client has not waited for the answer, or was told that there is none. */
-static void end_dropped(struct auth_attempt *t, const struct users_answer *a)
-{
-	bool right = a->said == USERS_BLOCKED || a->said == USERS_EXPIRED ||
-		     (a->said == USERS_YES && take_called(t, a->account));
-
-	if (right)
-		attempt_count(t, THROTTLE_RIGHT);
-	if (is_wrong(a))
-		attempt_log(t, AUTH_FAILED);
-	else if (t->late)
-		attempt_log(t, AUTH_UNAVAILABLE);
-	attempt_end(t);
-}
-
-/* Who guesses learns nothing, and may be told so again and again: it counts as wrong. */
-static void finish_unanswered(struct auth_attempt *t, const struct users_answer *a)
-{
-	if (!sasl_takes_tokens(t->sasl))
-		attempt_count(t, THROTTLE_WRONG);
-	t->guessed = a->guessed;
-	t->cause = "other-server";
-	attempt_finish(t, AUTH_UNAVAILABLE);
-}
-
-static void finish_refused(struct auth_attempt *t, const struct users_answer *a)
-{
-	attempt_count(t, THROTTLE_RIGHT);
-	t->why = g_strdup(a->why);
-	attempt_finish(t, a->said == USERS_EXPIRED ? AUTH_EXPIRED : AUTH_BLOCKED);
-}
-
-static void take_grant(struct auth_attempt *t, struct token_grant grant)
-{
-	t->credential = (struct credential){
-		.kind = TM__CREDENTIAL__KIND__TOKEN,
-		.id = grant.session != 0 ? grant.session : XXH64(t->secret.at, t->secret.bytes, 0),
-		.issued = grant.issued,
-	};
-}
-
-static void take_answer(struct auth_attempt *t, const struct users_answer *a)
-{
-	switch (a->said) {
-	case USERS_LATE: return;
-	case USERS_UNAVAILABLE: finish_unanswered(t, a); return;
-	case USERS_BLOCKED:
-	case USERS_EXPIRED: finish_refused(t, a); return;
-	case USERS_YES:
-		t->not_here = a->mail_elsewhere;
-		t->is_cached = a->is_cached;
-		t->confirmed = a->confirmed;
-		if (sasl_takes_tokens(t->sasl))
-			take_grant(t, a->grant);
-		if (take_called(t, a->account)) {
-			attempt_right(t);
-			return;
-		}
-		break;
-	case USERS_NO: break;
-	}
-	if (sasl_takes_tokens(t->sasl))
-		attempt_refuse_token(t);
-	else
-		attempt_finish(t, AUTH_FAILED);
-}
-
-/* Without an answer or an entry, the status in the account's row applies. A master user's own
- * entry is not followed, so its removal is noticed here. */
-static bool is_access_refused(const struct auth_attempt *t, enum users_said said)
-{
-	return said == USERS_BLOCKED || (said != USERS_YES && t->is_disabled) ||
-	       (said == USERS_NO && t->follows_userdb);
-}
-
-static void find_entered(struct auth_attempt *t);
-
-static void on_access(struct auth_attempt *t, const struct users_answer *a)
-{
-	g_autofree char *asked = g_steal_pointer(&t->access_name);
-
-	t->state = QUEUED;
-	if (a->said == USERS_NO && !t->is_access_respelled) {
-		t->is_access_respelled = true;
-		t->access_name = account_name_respelled(asked);
-	}
-	if (t->dropped)
-		attempt_end(t);
-	else if (t->access_name != NULL)
-		attempt_ask(t);
-	else if (is_access_refused(t, a->said))
-		finish_refused(t, a);
-	else if (t->acts_for.bytes != 0)
-		find_entered(t);
-	else
-		attempt_finish(t, AUTH_DONE);
-}
-
-/* The external server may have blocked a user whose password it holds, so it is asked unless it has
- * just accepted that password. Returns whether it is asked. */
-static bool ask_for_access(struct auth_attempt *t)
-{
-	bool let_in = t->elsewhere && t->check.app == NULL && !(t->is_cached && t->is_disabled);
-
-	if (t->has_password || let_in || t->auth->users == NULL ||
-	    !users_know(t->auth->users, USERS_ACCESS))
-		return false;
-	assert(t->access_name == NULL);
-	t->access_name = g_strdup(t->current_name != NULL ? t->current_name : t->name.at);
-	attempt_ask(t);
-	return true;
-}
-
-static void on_said(void *data, const struct users_answer *a)
-{
-	struct auth_attempt *t = data;
-
-	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
-	if (t->in_vain) {
-		t->state = QUEUED;
-		t->dropped ? attempt_end(t) : attempt_finish(t, AUTH_FAILED);
-		return;
-	}
-	if (t->access_name != NULL) {
-		on_access(t, a);
-		return;
-	}
-	if (a->said == USERS_LATE) { /* what is said in the end counts for the throttle */
-		t->late = !t->dropped;
-		t->cause = "other-server";
-		if (!t->dropped)
-			attempt_tell(t, AUTH_UNAVAILABLE);
-		return;
-	}
-	t->state = QUEUED;
-	if (t->dropped)
-		end_dropped(t, a);
-	else
-		take_answer(t, a);
-}
-
-static void on_gone(void *data)
-{
-	attempt_free(data);
-}
-
-void attempt_ask(struct auth_attempt *t)
-{
-	bool has_token = t->sasl != NULL && sasl_takes_tokens(t->sasl);
-	enum users_about about = has_token ? USERS_TOKEN : USERS_PASSWORD;
-	const struct users_question q = {
-		.about = t->access_name != NULL ? USERS_ACCESS : about,
-		.account = t->access_name != NULL ? t->access_name : t->name.at,
-		.secret = buf_span(&t->secret),
-		.service = t->peer.service,
-		.address = t->address,
-		.is_master = t->acts_for.bytes != 0,
-		.secured = t->secured,
-		.login = login_share_key(t->auth, &t->peer, t->name.at),
-	};
-	const struct users_asker asker = { .loop = front_loop(t->peer.front),
-					   .done = on_said,
-					   .gone = on_gone,
-					   .data = t,
-					   .waits = t->access_name == NULL && !t->in_vain };
-
-	t->state = ASKING;
-	users_ask(t->auth->users, &q, &asker);
-}
-
-/* Another server takes its time for a wrong password. So does an account that is here, or time
- * would tell which are: it is asked about a password that nobody has. */
-void attempt_refuse(struct auth_attempt *t)
-{
-	const struct users *u = t->auth->users;
-	uint64_t number = 0;
-
-	if (u == NULL || !users_know(u, USERS_PASSWORD) || t->elsewhere || t->no_such_name ||
-	    !sasl_takes_passwords(t->sasl)) {
-		attempt_finish(t, AUTH_FAILED);
-		return;
-	}
-	if (RAND_bytes((unsigned char *)&number, sizeof(number)) != 1)
-		abort(); /* without randomness nothing here is safe */
-	t->in_vain = true;
-	buf_reset(&t->secret);
-	buf_printf(&t->secret, "%016llx", (unsigned long long)number);
-	attempt_ask(t);
-}
-
 /* ---- the account that he enters ---- */
 
 static void finish_restricted(struct auth_attempt *t)
@@ -627,7 +403,8 @@ static void ask_userdb(struct auth_attempt *t)
 						t->groups, t->who.group_count };
 
 	t->state = ASKING;
-	userdb_follow(t->peer.front, &account, &(struct userdb_requester){ on_userdb, on_gone, t });
+	userdb_follow(t->peer.front, &account,
+		      &(struct userdb_requester){ on_userdb, attempt_on_loop_gone, t });
 }
 
 /* The credential is right, and `who` is the account that it opens. */
@@ -647,7 +424,7 @@ static void admit(struct auth_attempt *t)
 		ask_userdb(t);
 		return;
 	}
-	if (t->acts_for.bytes != 0 || !ask_for_access(t))
+	if (t->acts_for.bytes != 0 || !attempt_ask_for_access(t))
 		attempt_finish(t, AUTH_DONE);
 }
 
@@ -679,7 +456,7 @@ static void on_newcomer(void *data, enum newcomer how, const char *account)
  * master user has to be known there. */
 static void make(struct auth_attempt *t)
 {
-	const struct newcomer_asker asker = { on_newcomer, on_gone, t };
+	const struct newcomer_asker asker = { on_newcomer, attempt_on_loop_gone, t };
 	struct users *u = auth_newcomers(t->auth);
 
 	t->state = ASKING;
@@ -748,7 +525,7 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 	admit(t);
 }
 
-static void find_entered(struct auth_attempt *t)
+void attempt_find_entered(struct auth_attempt *t)
 {
 	t->entering = true;
 	attempt_find_row(t);
@@ -788,6 +565,6 @@ void attempt_enter(struct auth_attempt *t)
 	}
 	if (t->acts_for.bytes == 0 && t->who.id.v != 0)
 		admit(t);
-	else if (t->acts_for.bytes == 0 || !ask_for_access(t))
-		find_entered(t);
+	else if (t->acts_for.bytes == 0 || !attempt_ask_for_access(t))
+		attempt_find_entered(t);
 }

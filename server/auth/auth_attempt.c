@@ -5,8 +5,8 @@
  *	    ^        parsed, once                                                        |
  *	    +----------------------------------------------------------------------------+
  *
- * Before the end it may be ASKING another server, and READING once more: see auth_account.c; and
- * for mail addresses auth_address.c.
+ * Before the end it may be ASKING another server (auth_external.c), and READING once more: see
+ * auth_account.c; and for mail addresses auth_address.c.
  *
  * Threads: an attempt belongs to its loop; while STEPPING its `sasl`, `input`, `output` and
  * `result` belong to the pool. A dropped attempt lingers until its read or step has come back. */
