@@ -1,4 +1,5 @@
-/* lmtp_filter.c
+/* lmtp_filter.c: runs the scripts of one recipient, and carries out their answer.
+ * lmtp_filter_report.c describes the result.
  *
  *	begin -> on_memory() -> run() <-> on_asks() (does this mailbox exist?)
  *	                         '-> on_ran() -> tell_owner() -> claim() -> send_mails() -> store()
@@ -19,10 +20,10 @@
 #include "server/front/limited.h"
 #include "server/lmtp/lmtp_claim.h"
 #include "server/lmtp/lmtp_decision.h"
+#include "server/lmtp/lmtp_filter_private.h"
 #include "server/lmtp/lmtp_forward.h"
 #include "server/lmtp/lmtp_mails.h"
 #include "server/lmtp/lmtp_notice.h"
-#include "server/lmtp/lmtp_origin.h"
 #include "server/lmtp/lmtp_pauses.h"
 #include "server/lmtp/lmtp_places.h"
 #include "server/lmtp/lmtp_receipt.h"
@@ -38,32 +39,6 @@
 #define FILTER_MAGIC 0x1df117e5u
 
 enum { PAUSE_MILLISECONDS = 200, PAUSES_MAX = 100 };
-
-struct filter {
-	uint32_t magic;
-	struct lmtp_filter_options o;
-	uint64_t command_ms;           /* front_command() at the beginning */
-	char *address;                 /* of the account itself */
-	struct account_memory *memory; /* NULL: the scripts want none */
-	uint64_t *marks;               /* of it, as they were when the scripts ran */
-	size_t mark_count;
-	struct lmtp_claim *claim; /* what was noted in it; NULL: nothing */
-	Tm__Outcome outcome;      /* while that ends */
-	unsigned pauses;          /* for another delivery */
-	struct loop_alarm pause;
-	bool without_own; /* the user's script was stopped: the others try without it */
-
-	struct sieve_run *run;
-	Tm__SieveAnswer *answer;
-	struct frame_files texts;
-	size_t forwards;            /* lmtp_forward_count() of the answer, before the claim */
-	bool must_keep;             /* whatever the scripts say */
-	Tm__SieveStore keep, *kept; /* where no script says anything */
-
-	struct front_client here;   /* from the beginning to the end: the server waits for us */
-	struct lmtp_places *places; /* that the scripts mean */
-	char *asked;                /* the last one */
-};
 
 /* ---- what recipients have in common ---- */
 
@@ -186,141 +161,9 @@ static void keep(struct filter *f)
 	store(f, &f->kept, 1);
 }
 
-static void put_word(struct buf *out, const char *word)
-{
-	if (out->bytes > 0)
-		buf_puts(out, ", ");
-	buf_puts(out, word);
-}
-
-/* What the account calls it. */
-static const char *place_name(const struct filter *f, const char *mailbox)
-{
-	const struct lmtp_place *p = lmtp_places_get(f->places, mailbox);
-
-	return p == NULL || p->account != NULL ? mailbox : p->name == NULL ? "INBOX" : p->name;
-}
-
 static bool has_own(const struct filter *f)
 {
 	return f->o.own->text != NULL && !f->without_own;
-}
-
-/* Nothing of it stays here. */
-static bool is_sent_away(const struct filter *f)
-{
-	const Tm__SieveAnswer *a = f->answer;
-
-	return a->n_mails > 0 && a->mails[0]->redirected && a->n_stores == 0 && !f->must_keep;
-}
-
-/* The line that had the last word. */
-static void put_rule(const struct filter *f, struct buf *out)
-{
-	const Tm__SieveAnswer *a = f->answer;
-
-	if (a->n_steps > 0)
-		lmtp_decision_place(out, a->steps[a->n_steps - 1], f->o.own->name);
-}
-
-static void remember(const struct filter *f, const char *what, struct span said)
-{
-	struct buf text = { 0 };
-
-	buf_put_span(&text, said);
-	if (f->answer->n_steps > 0) {
-		buf_puts(&text, " (");
-		put_rule(f, &text);
-		buf_puts(&text, ")");
-	}
-	buf_putc(&text, '\0');
-	lmtp_seen(f->o.front, f->o.report, what, text.at);
-	buf_free(&text);
-}
-
-/* Somewhere else than where all go, or there and elsewhere. */
-static bool is_filed(const Tm__SieveAnswer *a)
-{
-	return a->n_stores > 1 || (a->n_stores == 1 && !a->stores[0]->keep);
-}
-
-/* People ask where a mail has gone; the log has it, unless it is where all go. */
-static void log_result(const struct filter *f)
-{
-	const Tm__SieveAnswer *a = f->answer;
-	struct buf into = { 0 }, to = { 0 }, rule = { 0 };
-
-	put_rule(f, &rule);
-	for (size_t i = 0; i < a->n_stores; i++)
-		put_word(&into, place_name(f, a->stores[i]->mailbox));
-	for (size_t i = 0; i < a->n_mails; i++)
-		if (!a->mails[i]->forwarded && (i >= 64 || (f->o.report->unsent >> i & 1) == 0))
-			put_word(&to, a->mails[i]->recipients[0]);
-	if (to.bytes > 0)
-		remember(f, is_sent_away(f) ? "redirected" : "sent", buf_span(&to));
-	if (is_filed(a))
-		remember(f, "filed", buf_span(&into));
-	if (a->n_stores + a->n_mails == 0 && !f->must_keep) {
-		remember(f, "discarded", span_str(f->o.common->sender));
-		log_info("discarded by a Sieve script", LOG_STR("account", f->o.name),
-			 LOG_STR("recipient", f->o.address), LOG_STR("sender", f->o.common->sender),
-			 LOG_SPAN("rule", buf_span(&rule)));
-	} else if (a->n_mails > lmtp_forward_count(a) || is_filed(a)) {
-		log_info("sorted by a Sieve script", LOG_STR("account", f->o.name),
-			 LOG_STR("recipient", f->o.address), LOG_STR("sender", f->o.common->sender),
-			 LOG_SPAN("into", buf_span(&into)), LOG_SPAN("sent_to", buf_span(&to)),
-			 LOG_SPAN("rule", buf_span(&rule)));
-	}
-	buf_free(&into);
-	buf_free(&to);
-	buf_free(&rule);
-}
-
-static const char *name_of_place(const void *data, const char *mailbox)
-{
-	return place_name(data, mailbox);
-}
-
-/* It is where all go: why? */
-static void put_kept(const struct filter *f, struct buf *text)
-{
-	if (f->without_own || f->answer->own_bad)
-		buf_printf(text, "the filter \"%s\" failed", f->o.own->name);
-	else if (f->must_keep && (f->forwards == 0 || f->answer->n_stores == 0))
-		buf_puts(text, f->answer->good ? "a filter could not redirect the message"
-					       : "a filter failed");
-	else if (f->o.own->text != NULL)
-		buf_printf(text, "no rule of the filter \"%s\" matched", f->o.own->name);
-}
-
-/* Puts the decision of the scripts into the report. */
-static void decide(struct filter *f)
-{
-	const Tm__SieveAnswer *a = f->answer;
-	struct buf text = { 0 };
-
-	lmtp_decision_put(&text, a, f->o.own->name, name_of_place, f);
-	if (text.bytes == 0 || (f->must_keep && a->n_stores == 0)) {
-		buf_reset(&text);
-		put_kept(f, &text);
-	}
-	if (a->rejected)
-		buf_printf(&text, ": %s", a->reason);
-	g_free(f->o.report->decision);
-	f->o.report->decision = text.bytes == 0 ? NULL : g_strndup(text.at, text.bytes);
-	buf_free(&text);
-}
-
-static void refuse(struct filter *f)
-{
-	struct buf text = { 0 };
-
-	decide(f);
-	buf_printf(&text, "rejected by a filter, from %s", f->o.common->sender);
-	remember(f, "refused", buf_span(&text));
-	lmtp_origin_note(f->o.origin, f->o.front, f->o.message, f->o.report,
-			 TM__HISTORY_KIND__NOT_KEPT);
-	buf_free(&text);
 }
 
 /* Applies FW1, and adds the result to the report. */
@@ -366,8 +209,8 @@ static void store_all(struct filter *f)
 	if (a != NULL) {
 		if (lmtp_pauses_amend_answer(&f->o, f->places, f->answer))
 			f->must_keep = true;
-		log_result(f);
-		decide(f);
+		lmtp_filter_log_result(f);
+		lmtp_filter_report_decision(f);
 		end_forwarding(f);
 	}
 	if (a == NULL || (f->must_keep && a->n_stores == 0))
@@ -377,13 +220,6 @@ static void store_all(struct filter *f)
 }
 
 /* ---- errors ---- */
-
-static void log_trouble(const struct filter *f, const char *what, const char *text)
-{
-	log_warn(what, LOG_STR("account", f->o.name), LOG_STR("recipient", f->o.address),
-		 LOG_STR("why", text));
-	lmtp_seen(f->o.front, f->o.report, "error", text);
-}
 
 /* Of what is wrong with the script. */
 static void tell_owner(struct filter *f, const char *why, unsigned about, void (*then)(void *data))
@@ -532,7 +368,7 @@ static void withhold_mails(struct filter *f)
 static void carry_out_answer(struct filter *f)
 {
 	if (f->answer != NULL && f->answer->rejected) {
-		refuse(f);
+		lmtp_filter_report_rejection(f);
 		end(f, TM__OUTCOME__DONE, f->answer->reason);
 	} else if (f->answer != NULL && f->answer->n_mails > 0 && f->o.is_suspended) {
 		withhold_mails(f);
@@ -636,7 +472,8 @@ static void run(struct filter *f);
 
 static void on_stopped(struct filter *f)
 {
-	log_trouble(f, "Sieve scripts were stopped", "they take too much time or memory");
+	lmtp_filter_log_trouble(f, "Sieve scripts were stopped",
+				"they take too much time or memory");
 	if (has_own(f)) {
 		f->without_own = true;
 		run(f);
@@ -660,7 +497,8 @@ static void act_on_answer(struct filter *f, enum sieve_end how)
 	f->forwards = lmtp_forward_count(a);
 	f->must_keep = !a->good && a->n_mails == 0; /* to discard it was not what they wanted */
 	if (!a->good)
-		log_trouble(f, "a Sieve script has an error", a->own_bad ? a->own_text : a->text);
+		lmtp_filter_log_trouble(f, "a Sieve script has an error",
+					a->own_bad ? a->own_text : a->text);
 	if (f->without_own)
 		tell_owner(f, "The script takes too much time or memory.", 0, on_told);
 	else if (a->own_bad)
