@@ -8,10 +8,14 @@
 /* These bits are stored. */
 enum pause {
 	PAUSE_FORWARDING = 1 << 0,
-	PAUSE_FILTERS = 1 << 1, /* redirect, notify, reject and vacation in the user's scripts */
+	PAUSE_FILTERS = 1 << 1, /* pause_sending_actions in the user's scripts */
 	PAUSE_VACATION = 1 << 2,
 	PAUSE_ALL = PAUSE_FORWARDING | PAUSE_FILTERS | PAUSE_VACATION,
 };
+
+/* These Sieve actions send mail. The list ends with NULL. */
+static const char *const pause_sending_actions[] = { "redirect", "notify", "vacation", "reject",
+						     NULL };
 
 /* Returns the bits that securing or a block has paused. */
 static inline uint32_t pause_in_force(const Tm__AccountRow *row)

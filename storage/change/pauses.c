@@ -28,6 +28,14 @@ static bool has_word(struct span text, const char *word)
 	return false;
 }
 
+static bool has_sending_action(struct span text)
+{
+	for (size_t i = 0; pause_sending_actions[i] != NULL; i++)
+		if (has_word(text, pause_sending_actions[i]))
+			return true;
+	return false;
+}
+
 /* Returns whether a string may name another account's folder, directly or through a variable. A
  * backslash can precede any character of a string. */
 static bool may_name_other_account(struct span text)
@@ -50,9 +58,7 @@ static bool may_name_other_account(struct span text)
 static bool is_sending_script(const char *entry, struct span text)
 {
 	return entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, UINT32_MAX) &&
-	       (!entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, 1) ||
-		has_word(text, "redirect") || has_word(text, "notify") ||
-		has_word(text, "vacation") || has_word(text, "reject") ||
+	       (!entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, 1) || has_sending_action(text) ||
 		(has_word(text, "fileinto") && may_name_other_account(text)));
 }
 

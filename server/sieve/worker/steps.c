@@ -3,7 +3,9 @@
 #include "server/sieve/global_script.h"
 #include "server/sieve/worker/run.h"
 #include "storage/base/mem.h"
+#include "storage/base/pause.h"
 
+#include <glib.h>
 #include <lib-event-private.h>
 #include <lib.h>
 #include <stdlib.h>
@@ -57,8 +59,7 @@ static void attribute_last_mail(const struct run *r, const Tm__SieveStep *s)
 static bool is_withheld(const struct run *r, const char *action, const char *script)
 {
 	return r->request->pauses_scripts && !script_is_global(script) &&
-	       (composes_mail(action) || strcmp(action, "redirect") == 0 ||
-		strcmp(action, "reject") == 0);
+	       g_strv_contains(pause_sending_actions, action);
 }
 
 /* "NAME: line 12", or "line 12" of a script without a name. What no line asks for has no place. */
