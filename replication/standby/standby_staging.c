@@ -4,7 +4,6 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
-#include "storage/bodies/bulk_mover.h"
 #include "storage/log/entry_group.h"
 #include "storage/state/cut.h"
 
@@ -98,7 +97,7 @@ int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer)
 
 int staging_pause(struct staging *s)
 {
-	return s->sink.mover == NULL ? OK : bulk_mover_commit(s->sink.mover);
+	return row_sink_end_file(&s->sink);
 }
 
 int staging_take_entries(struct staging *s, struct entries *entries)

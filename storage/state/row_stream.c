@@ -184,12 +184,17 @@ int row_sink_persist(const struct row_sink *k)
 	return kv_flush_since(k->state, k->epoch);
 }
 
+int row_sink_end_file(struct row_sink *k)
+{
+	return k->mover == NULL ? OK : bulk_mover_commit(k->mover);
+}
+
 int row_sink_finish(struct row_sink *k)
 {
 	if (k->rest.bytes > 0)
 		return ERR_CORRUPT;
 	assert(g_queue_is_empty(&k->chunks));
-	return k->mover == NULL ? OK : bulk_mover_commit(k->mover);
+	return row_sink_end_file(k);
 }
 
 void row_sink_discard(struct row_sink *k)
