@@ -185,6 +185,55 @@ int text_index_forget(struct text_index *x, struct indexed_mailbox m)
 	return rc;
 }
 
+struct unstored {
+	bool (*is_stored)(void *data, struct indexed_mailbox m, uint32_t uid);
+	void *data;
+	struct kv_batch *batch;
+	bool has_any;
+};
+
+static int forget_if_unstored(void *data, struct span key, struct span value)
+{
+	struct unstored *u = data;
+	struct index_known k;
+	struct index_owner o;
+
+	if (!index_key_get(key, &o) || !index_known_get(value, &k))
+		return ERR_CORRUPT;
+	const struct indexed_mailbox m = { o.partition, { o.id }, o.uidvalidity, k.account };
+
+	if (!u->is_stored(u->data, m, k.known)) {
+		index_numbers_delete(u->batch, m);
+		u->has_any = true;
+	}
+	return OK;
+}
+
+int text_index_forget_unstored(struct text_index *x, partition_id p,
+			       bool (*is_stored)(void *data, struct indexed_mailbox m,
+						 uint32_t uid),
+			       void *data)
+{
+	const struct index_owner first = { .partition = p };
+	const struct index_owner after = { .partition = { (uint16_t)(p.v + 1) } };
+	struct index_key lo, hi;
+	const struct kv_range mailboxes = { index_key_owner(&lo, INDEX_MAILBOXES, first),
+					    index_key_owner(&hi, INDEX_MAILBOXES, after) };
+	int rc = index_mend(x);
+
+	if (rc < 0)
+		return rc;
+	struct unstored u = { is_stored, data, kv_batch_new(x->kv), false };
+
+	rc = kv_iterate(x->kv, NULL, KV_SMALL, mailboxes, forget_if_unstored, &u);
+	if (rc == ERR_CORRUPT)
+		atomic_store(&x->damaged, true);
+	if (rc == OK && u.has_any)
+		rc = index_write(x, u.batch);
+	kv_batch_free(&u.batch);
+	return rc;
+}
+
 /* ---- all mailboxes ---- */
 
 struct all_lists {

@@ -98,6 +98,12 @@ int text_index_must_drop(struct text_index *x, struct indexed_mailbox m);
 int text_index_drop(struct text_index *x, struct indexed_mailbox m, const struct uidset *exist);
 
 int text_index_forget(struct text_index *x, struct indexed_mailbox m);
+/* Forgets the messages of each of the partition's mailboxes for which `is_stored` returns false. It
+ * gets the highest UID that the index knows. */
+int text_index_forget_unstored(struct text_index *x, partition_id p,
+			       bool (*is_stored)(void *data, struct indexed_mailbox m,
+						 uint32_t uid),
+			       void *data);
 /* All that are in it, also with old UIDVALIDITYs, so that what is gone can be forgotten. */
 int text_index_each(struct text_index *x, int (*fn)(void *data, struct indexed_mailbox m),
 		    void *data);

@@ -169,7 +169,10 @@ bool indexer_claim(struct indexer *x, partition_id p)
 	x->partition = p;
 	/* A snapshot may have been installed just before the claim. */
 	store_set_pgen(x->store, store_pgen(x->o.store, p));
-	return true;
+	if (indexer_align(x) == OK)
+		return true;
+	text_index_release(x->o.index, p);
+	return false;
 }
 
 /* Returns false after an error. */
@@ -353,6 +356,7 @@ int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
 	x->waiting = g_hash_table_new_full(mailbox_key_hash, mailbox_key_equal, g_free, NULL);
 	x->unmerged = g_hash_table_new_full(mailbox_key_hash, mailbox_key_equal, g_free, NULL);
 	x->looked_at = mem_zalloc(partitions, sizeof(*x->looked_at));
+	x->aligned = mem_zalloc(partitions, sizeof(*x->aligned));
 	arena_init(&x->arena);
 	*ret = x;
 	return OK;
@@ -368,6 +372,7 @@ void indexer_shard_free(struct indexer *x)
 	buf_free(&x->shape);
 	pthread_cond_destroy(&x->changed);
 	pthread_mutex_destroy(&x->lock);
+	free(x->aligned);
 	free(x->looked_at);
 	free(x);
 }

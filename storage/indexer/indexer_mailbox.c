@@ -141,6 +141,18 @@ static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id
 	return rc == OK ? written : rc;
 }
 
+/* Opens a snapshot whose missing rows mean expunged messages (IX3). The rows of a generation are
+ * deleted only after it has been replaced. */
+static int open_intact_rows(struct indexer *x, partition_id p, struct store_snapshot **ret)
+{
+	int rc = store_snapshot_open(x->store, ret);
+
+	if (rc < 0 || store_pgen(x->o.store, p).generation == store_pgen(x->store, p).generation)
+		return rc;
+	store_snapshot_close(ret);
+	return ERR_BUSY;
+}
+
 static int keep_uid(void *data, const struct flags_row *row)
 {
 	uidset_add(data, row->uid);
@@ -155,7 +167,7 @@ static int drop_expunged(struct indexer *x, struct indexed_mailbox m)
 
 	if (rc <= 0)
 		return rc;
-	rc = store_snapshot_open(x->store, &s);
+	rc = open_intact_rows(x, m.partition, &s);
 	if (rc == OK)
 		rc = store_flags(s, m.partition, m.mailbox, keep_uid, &exist);
 	store_snapshot_close(&s);
@@ -197,7 +209,7 @@ int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_sc
 	do {
 		if (!thorough && !x->hurries && text_index_is_wanted(x->o.index, x->shard))
 			return ERR_BUSY;
-		rc = store_snapshot_open(x->store, &l.snapshot);
+		rc = open_intact_rows(x, p, &l.snapshot);
 		if (rc == OK)
 			rc = text_index_merge(x->o.index, p, a, &life);
 		store_snapshot_close(&l.snapshot);

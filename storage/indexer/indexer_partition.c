@@ -96,6 +96,33 @@ void indexer_look_again(struct indexer *x)
 
 /* ---- what is gone ---- */
 
+/* In doubt it returns false, because a forgotten mailbox is merely indexed again. */
+static bool is_stored(void *snapshot, struct indexed_mailbox m, uint32_t uid)
+{
+	uint32_t uidvalidity = 0, uidnext = 0;
+
+	return store_numbers(snapshot, m.partition, m.account, m.mailbox, &uidvalidity, &uidnext) ==
+		       OK &&
+	       uidvalidity == m.uidvalidity && uid < uidnext;
+}
+
+int indexer_align(struct indexer *x)
+{
+	const struct pgen p = store_pgen(x->store, x->partition);
+	struct store_snapshot *s = NULL;
+
+	if (x->aligned[p.partition.v] == p.generation)
+		return OK;
+	int rc = store_snapshot_open(x->store, &s);
+
+	if (rc == OK)
+		rc = text_index_forget_unstored(x->o.index, p.partition, is_stored, s);
+	store_snapshot_close(&s);
+	if (rc == OK)
+		x->aligned[p.partition.v] = p.generation;
+	return rc;
+}
+
 static int keep_mark(void *data, struct indexed_mailbox m)
 {
 	g_array_append_val((GArray *)data, m);

@@ -77,6 +77,7 @@ struct indexer {
 	_Atomic uint32_t *looked_at; /* generation of each partition; 0: look again */
 
 	/* The thread's. */
+	uint32_t *aligned;          /* by partition, the generation for which IX7 holds; 0: none */
 	GHashTable *waiting;        /* struct waiting */
 	GHashTable *unmerged;       /* struct unmerged */
 	_Atomic uint64_t messages;  /* in all of them and in notes; anyone reads */
@@ -111,6 +112,8 @@ void indexer_resume_others(struct indexer *x);
 /* Makes `p` the partition at hand, until text_index_release(). Returns false if the partition has
  * to be left alone (IX5). */
 bool indexer_claim(struct indexer *x, partition_id p);
+/* Establishes IX7 for the partition at hand, unless it holds already. */
+int indexer_align(struct indexer *x);
 /* What the index writes, and then merges, needs some for a while that others must not lack. */
 bool indexer_has_room(const struct indexer *x);
 /* After each piece of work: deliveries come first. */

@@ -9,6 +9,7 @@
 #include "storage/mail/decode.h"
 #include "storage/mail/mime_scan.h"
 #include "storage/mailbox/sort_chunk.h"
+#include "storage/state/generation.h"
 
 struct node {
 	struct db *db;
@@ -222,6 +223,68 @@ START_TEST(what_comes_during_a_turn_is_prepared_for_sorting)
 }
 END_TEST
 
+static void take_turn(const struct node *n)
+{
+	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 } };
+
+	ck_assert(indexer_claim(n->db->indexer, w.key.partition));
+	ck_assert_int_eq(indexer_mailbox(n->db->indexer, &w), OK);
+	text_index_release(n->db->index, w.key.partition);
+}
+
+/* Opens a node whose indexer does not run, and leaves it a merge to do. */
+static void open_with_merge_due(struct node *n, const struct fixture_dir *dir)
+{
+	maker_init(&n->maker);
+	node_open(n, dir);
+	maker_begin(&n->maker, 10);
+	put_account(&n->maker, 1, "joe");
+	put_mailbox(&n->maker, 1, 1, "INBOX");
+	node_write(n);
+	for (uint32_t uid = 1; uid <= INDEX_MERGE_SEGMENTS; uid++) {
+		add_mail(n, 1, uid, "Subject: a\r\n\r\nfoxes\r\n");
+		take_turn(n);
+	}
+	ck_assert_uint_eq(find(n, 1, "fox"), 1 + 2 + 3 + 4);
+}
+
+START_TEST(a_partition_that_leaves_and_returns_loses_no_word)
+{
+	const struct pgen empty = { { 0 }, GENERATION_FIRST + 1 };
+	struct fixture_dir dir = dir_make();
+	struct node n = { 0 };
+
+	open_with_merge_due(&n, &dir);
+	store_set_pgen(n.db->store, empty);
+	ck_assert(indexer_merge_next(n.db->indexer));
+	store_set_pgen(n.db->store, n.f.p);
+	take_turn(&n);
+	ck_assert_uint_eq(find(&n, 1, "fox"), 1 + 2 + 3 + 4);
+	node_close(&n);
+	arena_free(&n.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
+START_TEST(a_merge_takes_no_replaced_row_for_a_deleted_message)
+{
+	const struct pgen next = { { 0 }, GENERATION_FIRST + 1 };
+	struct fixture_dir dir = dir_make();
+	struct node n = { 0 };
+
+	open_with_merge_due(&n, &dir);
+	ck_assert(indexer_claim(n.db->indexer, next.partition));
+	store_set_pgen(n.db->store, next);
+	ck_assert_int_eq(generation_delete(n.db->state_kv, n.f.p), OK);
+	(void)indexer_merge(n.db->indexer, next.partition, (account_id){ 1 }, MERGE_NEIGHBOURS);
+	text_index_release(n.db->index, next.partition);
+	ck_assert_uint_eq(find(&n, 1, "fox"), 1 + 2 + 3 + 4);
+	node_close(&n);
+	arena_free(&n.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
 /* Also in the middle of its work: room is for what makes more of it. */
 START_TEST(it_waits_while_the_disk_is_short)
 {
@@ -336,6 +399,8 @@ int main(void)
 	tcase_add_test(t, it_follows_what_is_stored);
 	tcase_add_test(t, it_prepares_what_is_sorted);
 	tcase_add_test(t, what_comes_during_a_turn_is_prepared_for_sorting);
+	tcase_add_test(t, a_partition_that_leaves_and_returns_loses_no_word);
+	tcase_add_test(t, a_merge_takes_no_replaced_row_for_a_deleted_message);
 	tcase_add_test(t, it_waits_while_the_disk_is_short);
 	tcase_add_test(t, what_is_searched_comes_first);
 	tcase_add_test(t, many_mails_do_not_wait);
