@@ -16,6 +16,7 @@ STORE = FAMILIES["store"]
 JUSTIFIED = {
     "peer unreachable: no heartbeats": NODE_ABSENT + ["add-node"],  # joined, but not started
     "messages to a peer do not arrive": FAMILIES["network"],
+    "a cluster port of a peer is unreachable": ["lossy"],  # TCP backs off, but heartbeats arrive.
     "snapshot transfer incomplete": NODE_ABSENT,
     "replica is outdated, and must rejoin": NODE_ABSENT,
     "waiting for another in-sync replica": KILLS,
