@@ -1,5 +1,6 @@
 #include "server/front/account_entry.h"
 
+#include "server/front/front.h"
 #include "storage/base/entry_name.h"
 
 struct span account_entry(const Tm__MetadataList *all, const char *name)
@@ -35,4 +36,11 @@ void account_entry_set(struct arena *a, Tm__SetMetadata *set, const char *name, 
 		e->value = arena_copy_bytes(a, value);
 	set->entries = arena_more(a, set->entries, set->n_entries, sizeof(*set->entries));
 	set->entries[set->n_entries++] = e;
+}
+
+void account_entry_by_server(const struct front *f, Tm__Op *op)
+{
+	op->set_metadata->by_server = router_knows(front_router(f), FEATURE_PAUSES);
+	if (!op->set_metadata->by_server)
+		op->asker = NULL;
 }

@@ -206,13 +206,18 @@ static bool is_named_later(const Tm__SetMetadata *op, size_t i)
 	return false;
 }
 
+static bool is_by_client(const struct setting *s)
+{
+	return s->e->op->asker != NULL && !s->op->by_server;
+}
+
 /* Of the account itself. As whom it may send, and how much it has, it may not say itself. */
 static bool is_read_only(const struct setting *s, const char *name)
 {
 	if (entry_name_is_within(name, ENTRY_SENDING, UINT32_MAX))
-		return s->e->op->asker != NULL || !eval_knows(s->e, FEATURE_EMAILS);
+		return is_by_client(s) || !eval_knows(s->e, FEATURE_EMAILS);
 	return !entry_name_is_private(name) ||
-	       (s->e->op->asker != NULL && strcmp(name, ENTRY_SIEVE_SENT) == 0);
+	       (is_by_client(s) && strcmp(name, ENTRY_SIEVE_SENT) == 0);
 }
 
 /* What we act on has to mean something. */
@@ -375,7 +380,7 @@ enum evaluated evaluate_set_metadata(struct evaluation *e, const Tm__SetMetadata
 	if (op->n_entries > METADATA_ENTRIES_MAX)
 		return evaluated(e, TM__OUTCOME__TOO_MANY_ENTRIES,
 				 "Too many metadata entries in one command");
-	if (s.mailbox == NULL && e->op->asker != NULL && e->op->asker->cannot_send &&
+	if (s.mailbox == NULL && is_by_client(&s) && e->op->asker->cannot_send &&
 	    pauses_may_start_sending(s.account, op))
 		return evaluated(e, TM__OUTCOME__NO_PERMISSION,
 				 "This login may not send mail, even by a script or a reply");

@@ -68,7 +68,6 @@ void forwarding_route_get(struct account_routes *a, struct request *r)
 
 /* ---- changing ---- */
 
-/* The op has no asker, because clients may not set this annotation themselves. */
 static void on_forwarding_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	const struct forwarding_change *c = data;
@@ -85,6 +84,8 @@ static void on_forwarding_account(void *data, struct ask *a, const Tm__ReadFrame
 		Tm__Op *op = ask_op(a, p->key, TM__OP__WHAT_SET_METADATA);
 
 		op->account_id = p->self != NULL ? p->self->account : f->account->id;
+		op->asker = p->self;
+		account_entry_by_server(p->accounts->front, op);
 		account_entry_set(ask_arena(a), op->set_metadata, ENTRY_FORWARDING, c->value);
 		ask_needs(a, FEATURE_FORWARDING);
 		p->change = "forwarding changed";

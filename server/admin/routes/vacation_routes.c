@@ -3,6 +3,7 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/restrictions.h"
 #include "server/admin/routes/forwarding_routes.h"
+#include "server/front/account_entry.h"
 #include "server/jmap/send/vacation.h"
 #include "storage/base/pause.h"
 
@@ -83,8 +84,9 @@ static void on_vacation_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	}
 	Tm__Op *op = ask_op(a, p->key, TM__OP__WHAT_SET_METADATA);
 
-	/* The op has no asker, because clients may not set these annotations themselves. */
 	*op->set_metadata = set;
+	op->asker = p->self;
+	account_entry_by_server(p->accounts->front, op);
 	op->account_id = p->self != NULL ? p->self->account : 0;
 	ask_send_op(a, on_vacation_written, q);
 }

@@ -1,6 +1,7 @@
 #include "server/jmap/send/object_call.h"
 
 #include "server/dialog/dialog.h"
+#include "server/front/account_entry.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/patch.h"
@@ -258,8 +259,8 @@ static void apply(struct jmap_call *c)
 	}
 	Tm__Op *op = jmap_op(c, TM__OP__WHAT_SET_METADATA);
 
-	op->asker = NULL; /* the read has shown who asks; clients can't set all of these entries */
 	objects_write(&o->objects, jmap_arena(c), op->set_metadata);
+	account_entry_by_server(c->dialog->client.front, op);
 	if (o->rules->write != NULL)
 		o->rules->write(c, op->set_metadata);
 	jmap_send_op(c, on_written);
