@@ -14,9 +14,11 @@ void restore_close_account(Tm__AccountRow *row, char *origin)
 	row->blocked = closed_reason;
 }
 
-bool restore_is_unfinished(const Tm__AccountRow *row)
+bool restore_is_unfinished(const struct evaluation *e, const Tm__AccountRow *row)
 {
-	return g_str_has_prefix(row->blocked, closed_reason);
+	return eval_knows(e, FEATURE_RESTORE_SETTINGS)
+		       ? row->restoring
+		       : g_str_has_prefix(row->blocked, closed_reason);
 }
 
 /* RV2 */

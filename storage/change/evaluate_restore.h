@@ -16,8 +16,8 @@
 
 /* Marks the row of a new account. The row then points to `origin`. */
 void restore_close_account(Tm__AccountRow *row, char *origin);
-/* Goes by the reason of the block, because a cluster before protocol 11 has no mark. */
-bool restore_is_unfinished(const Tm__AccountRow *row);
+/* Before protocol 11, it goes by the reason of the block, which any administrator can give. */
+bool restore_is_unfinished(const struct evaluation *e, const Tm__AccountRow *row);
 enum evaluated evaluate_restore_account(struct evaluation *e, const Tm__RestoreAccount *op);
 /* Changes `d`, which then points into `saved`. Returns false unless `d` waits for this row. */
 bool restore_domain_row(Tm__DomainRow *d, const Tm__DomainRow *saved);

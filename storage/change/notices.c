@@ -106,12 +106,12 @@ static void add_arrived(struct evaluation *e, const struct account *a, const Tm_
 /* ---- security ---- */
 
 /* An import or a restore keeps the UIDs only in an INBOX that has never had a message. */
-static bool has_owner_to_notify(const struct account *a, const Tm__Op *op)
+static bool has_owner_to_notify(const struct evaluation *e, const struct account *a)
 {
 	const struct mailbox *inbox = account_mailbox_named(a, "INBOX");
 
-	return inbox != NULL && !restore_is_unfinished(a->row) &&
-	       (op->asker != NULL || a->row->last_login != 0 ||
+	return inbox != NULL && !restore_is_unfinished(e, a->row) &&
+	       (e->op->asker != NULL || a->row->last_login != 0 ||
 		mailbox_now(inbox)->counters.uidnext > 1);
 }
 
@@ -119,7 +119,7 @@ static void add_security(struct evaluation *e, enum security_event event, const 
 {
 	const struct account *a = accounts_find(e->accounts, e->op->account);
 
-	if (!has_owner_to_notify(a, e->op))
+	if (!has_owner_to_notify(e, a))
 		return;
 	struct notice n = notice_of(a, NOTICE_SECURITY);
 

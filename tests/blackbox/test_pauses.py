@@ -5,6 +5,7 @@ import json
 import re
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -61,6 +62,29 @@ def leave_traces(user: User, script: str) -> None:
 
 
 # ---- pauses
+
+@pytest.mark.parametrize("setting, body", [("forwarding", {"to": [SPY]}),
+                                           ("vacation", {"isEnabled": True})])
+def test_a_request_that_is_under_way_does_not_end_the_pause(site: Site, setting: str,
+                                                            body: dict[str, Any]) -> None:
+    def repeat(intruder: Any, statuses: list[int]) -> None:
+        end = time.monotonic() + 60
+        while 401 not in statuses and time.monotonic() < end:
+            text = {"textBody": str(len(statuses))} if setting == "vacation" else {}
+            statuses.append(intruder.status("PUT", "/me/" + setting, {**body, **text}))
+
+    for _ in range(10):
+        user = site.user()
+        intruder = console(site).login(user.name)
+        statuses: list[int] = []
+        with ThreadPoolExecutor(6) as pool:
+            repeating = [pool.submit(repeat, intruder.copy(), statuses) for _ in range(6)]
+            wait_until(lambda: sum(status < 300 for status in statuses) >= 6)
+            secure(user)
+            for one in repeating:
+                one.result()
+        assert user.get()["paused"] == [setting]
+
 
 @needs_sieve
 def test_each_setting_is_paused_until_it_is_confirmed(site: Site) -> None:
@@ -320,6 +344,13 @@ def test_the_owner_is_told_despite_filters_and_quota(site: Site) -> None:
     texts = [str(mail.get_payload()) for mail in mails]
     assert SPY in texts[1] and FAR not in texts[1] and "phone" in texts[2]
     assert "postmaster@" + DOMAIN in mails[0]["From"] and not site.relay.take()
+
+
+def test_the_reason_of_a_block_does_not_silence_the_messages(site: Site) -> None:
+    user = site.user(messages=1)
+    user.put("/access", {"blocked": "This account is being restored"})
+    user.put("", {"password": "pw"})
+    wait_until(lambda: user.used() == 2)
 
 
 def test_an_unused_account_stays_empty_for_its_import(site: Site) -> None:
