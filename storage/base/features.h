@@ -97,6 +97,7 @@ enum feature {
 	FEATURE_COMPRESSED_BODIES = 11,  /* bulk/ has compressed files */
 	FEATURE_PARTITIONED_TABLES = 11, /* the tables of state/ have partitioned indexes */
 	FEATURE_ORDERED_IDS = 11,        /* leaders do not take the start of a guid for random */
+	FEATURE_AUDIT_REPLACING = 11,    /* an audit entry that is replaced counts only once */
 	PROTOCOL_NEWEST = 11,            /* the highest version above */
 };
 

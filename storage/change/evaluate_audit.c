@@ -17,6 +17,7 @@ void eval_audit(struct evaluation *e, uint64_t account, const Tm__AuditEntry *en
 	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_AUDIT_NOTED);
 
 	r->audit_noted->account = account;
+	r->audit_noted->counts_once = eval_knows(e, FEATURE_AUDIT_REPLACING);
 	r->audit_noted->entry = arena_copy_message(e->arena, &entry->base);
 	eval_add(e, r);
 }

@@ -129,7 +129,8 @@ static int trim_list(struct cut *c, const struct key_parts *list, size_t *count)
 }
 
 /* An erasure replaces a domain's entry to remove a name. That counts like the removal of a guest,
- * so that a node without the account's partition rewrites its files too (ER4 in eraser.h). */
+ * so that a node without the account's partition rewrites its files too (ER4 in eraser.h).
+ * Returns 1 if the entry replaces one, 0 if it is new, or an error. */
 static int detect_redaction(struct cut *c, struct key_parts list, const Tm__AuditEntry *entry)
 {
 	struct span value;
@@ -144,7 +145,7 @@ static int detect_redaction(struct cut *c, struct key_parts list, const Tm__Audi
 	if (old == NULL || strcmp(old->text, entry->text) != 0)
 		c->deletions.oldest_guest = deletion_earlier(
 			c->deletions.oldest_guest, MAX(c->when - DELETION_LAG_SECONDS, 1));
-	return OK;
+	return 1;
 }
 
 int cut_audit_noted(struct cut *c, const Tm__AuditNoted *r)
@@ -164,8 +165,13 @@ int cut_audit_noted(struct cut *c, const Tm__AuditNoted *r)
 		return ERR_CORRUPT;
 	size_t count = rc == OK ? be32_get((const uint8_t *)value.at) : 0;
 
-	if (r->account == 0 && (rc = detect_redaction(c, list, r->entry)) < 0)
+	rc = r->account == 0 ? detect_redaction(c, list, r->entry) : 0;
+	if (rc < 0)
 		return rc;
+	if (rc > 0 && r->counts_once) {
+		set_entry(c, r->account, r->entry, true);
+		return OK;
+	}
 	if (count >= (r->account != 0 ? AUDIT_ACCOUNT_MAX_ENTRIES : AUDIT_DOMAIN_MAX_ENTRIES) &&
 	    (rc = trim_list(c, &list, &count)) < 0)
 		return rc;

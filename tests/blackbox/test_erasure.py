@@ -364,6 +364,22 @@ def test_the_audit_log_loses_the_name_of_an_erased_target(node):
     assert "(catch all: n…@example.org)" in log and log.count("set the targets") == 101
 
 
+@pytest.mark.slow
+def test_an_erasure_does_not_shorten_the_audit_log(node):
+    leaver, ask = marker() + "@example.org", node.admin.checked
+    ask("POST", "/domains", {"name": "example.org"})
+    node.admin.add(leaver, "pw")
+    ask("POST", "/aliases", {"name": "first@example.org", "targets": ["bob@outside.example"]})
+    ask("POST", "/aliases", {"name": "info@example.org", "targets": [leaver]})
+    for i in range(3900):  # The list holds 4,000 entries.
+        target = leaver if i < 200 else "bob@outside.example"
+        ask("PUT", "/aliases/info@example.org", {"targets": [target]})
+    node.admin.delete(leaver)
+    erase(node, leaver)
+    log = run_command(node.admin, "audit", "--domain", "example.org", "--limit", "4000").stdout
+    assert "first@example.org" in log and leaver not in log
+
+
 def test_the_command_outlasts_a_new_leader_that_has_not_heard_from_the_standby():
     def progress(standby):
         return {"id": 1, "done": standby == "done", "standby": standby,
