@@ -326,9 +326,9 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 	lmtp_filter_begin(&o);
 }
 
-static void on_found_in_full_account(void *data, bool is_known)
+static void on_found_in_full_account(void *data, Tm__Outcome outcome)
 {
-	on_filtered(data, is_known ? TM__OUTCOME__DONE : TM__OUTCOME__OVER_QUOTA, NULL);
+	on_filtered(data, outcome == TM__OUTCOME__GONE ? TM__OUTCOME__OVER_QUOTA : outcome, NULL);
 }
 
 static void find_in_full_account(struct lmtp_delivery *d, struct lmtp_recipient *r)

@@ -5,8 +5,8 @@
  *	                         '-> on_ran() -> tell_owner() -> claim() -> send_mails() -> store()
  *	                                                 end() <- finish() <- on_stored() <-'
  *
- * The account's memory is only read for scripts that may want it, claim() and send_mails() are for
- * what they send or look for, and the owner is only told of errors.
+ * The account's memory is only read for scripts that may want it, claim() looks for the receipt
+ * and claims what they send or look for, and the owner is only told of errors.
  *
  *   LF1  a message that is neither discarded, rejected nor sent on is in a mailbox before
  *        done(DONE).
@@ -379,16 +379,16 @@ static void carry_out_answer(struct filter *f)
 	}
 }
 
-static void on_receipt(void *data, bool is_known)
+static void on_receipt(void *data, Tm__Outcome outcome)
 {
 	struct filter *f = data;
 	struct front *front = f->o.front;
 	uint64_t outer = front_set_command(front, f->command_ms);
 
-	if (is_known)
-		end(f, TM__OUTCOME__DONE, NULL);
-	else
+	if (outcome == TM__OUTCOME__GONE)
 		carry_out_answer(f);
+	else
+		end(f, outcome, NULL);
 	(void)front_set_command(front, outer);
 }
 

@@ -1,6 +1,7 @@
 #include "server/lmtp/lmtp_receipt.h"
 
 #include "server/front/ask.h"
+#include "server/lmtp/lmtp_store.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -86,7 +87,11 @@ static void on_receipt_found(void *data, struct ask *a, const Tm__OpResult *r)
 	const struct lmtp_receipt_query *q = data;
 
 	(void)a;
-	q->done(q->data, r->outcome == TM__OUTCOME__NAME_EXISTS);
+	if (r->outcome == TM__OUTCOME__NAME_EXISTS)
+		q->done(q->data, TM__OUTCOME__DONE);
+	else
+		q->done(q->data,
+			lmtp_store_is_temporary(r->outcome) ? r->outcome : TM__OUTCOME__GONE);
 }
 
 void lmtp_receipt_find(const struct lmtp_receipt_query *q)

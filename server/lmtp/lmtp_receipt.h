@@ -30,8 +30,9 @@ struct lmtp_receipt_query {
 	struct lmtp_origin *origin;
 	struct lmtp_report *report; /* it must have a receipt */
 	uint64_t command_ms;        /* see ask_for_command() */
-	/* Called once, never from within lmtp_receipt_find(). In doubt, `is_known` is false. */
-	void (*done)(void *data, bool is_known);
+	/* Called once, never from within lmtp_receipt_find(). The outcome is DONE for a complete
+	 * delivery, GONE for an unknown one, and otherwise a temporary failure. */
+	void (*done)(void *data, Tm__Outcome outcome);
 	void *data;
 };
 /* Finds out whether the delivery is already complete. If so, the history records the retry. */

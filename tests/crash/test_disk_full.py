@@ -14,7 +14,9 @@ from lib import dovecots, erasure, imapc, lmtpc, moves
 from lib.imapc import Lit
 from lib.jmap_mail import Mail, append, letter
 from lib.jmap_sharing import Shared
+from lib.mails import simple_mail
 from lib.ports import free_ports
+from lib.retries import attempt
 from lib.traces import deliver, trace
 from lib.waiting import wait_until
 
@@ -147,6 +149,19 @@ def test_jmap_can_delete_and_must_retry_other_changes(make_server, small_disk):
 
 @pytest.mark.slow
 @pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")
+def test_a_retry_that_cannot_be_recognized_does_not_bounce(make_server, small_disk):
+    server = make_server(parent=small_disk).start()
+    server.admin.add("sue", books.PASSWORD)
+    server.admin.checked("PUT", "/accounts/sue/quota", {"storage": 10240})
+    port, mail = server.ports["lmtp"], simple_mail(body=("x" * 98 + "\r\n") * 60)
+    assert attempt(port, ["sue"], mail) == [250]
+    ballast = fill_until_full(server, small_disk)
+    assert attempt(port, ["sue"], mail, parameters=" SIZE=%d" % len(mail)) == [452]
+    os.unlink(ballast)
+    wait_until(lambda: not is_full(server), limit=RESUME_LIMIT)
+    assert attempt(port, ["sue"], mail) == [250]
+
+
 def test_an_import_goes_on_when_there_is_room(make_server, small_disk):
     """Nothing overtakes what found none."""
     server, dovecot = make_server(parent=small_disk).start(), dovecots.Dovecot().start()
