@@ -59,6 +59,7 @@ struct auth_attempt {
 	struct buf secret;  /* this password, or token */
 	bool not_here;      /* it says that his mail is on yet another */
 	bool is_cached;     /* the cache has answered in its place */
+	bool is_partial;    /* as in struct users_answer */
 	int64_t confirmed;  /* as in struct users_answer */
 	bool is_disabled;   /* it has disabled the user, according to the account's row */
 	bool has_password;  /* his account has one here, which alone decides */

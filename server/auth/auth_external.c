@@ -95,6 +95,7 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 	case USERS_YES:
 		t->not_here = a->mail_elsewhere;
 		t->is_cached = a->is_cached;
+		t->is_partial = a->is_partial;
 		t->confirmed = a->confirmed;
 		if (sasl_takes_tokens(t->sasl))
 			take_grant(t, a->grant);
@@ -144,7 +145,8 @@ static void on_access(struct auth_attempt *t, const struct users_answer *a)
  * just accepted that password. */
 bool attempt_ask_for_access(struct auth_attempt *t)
 {
-	bool let_in = t->elsewhere && t->check.app == NULL && !(t->is_cached && t->is_disabled);
+	bool is_in_doubt = t->is_disabled && (t->is_cached || t->is_partial);
+	bool let_in = t->elsewhere && t->check.app == NULL && !is_in_doubt;
 
 	if (t->has_password || let_in || t->auth->users == NULL ||
 	    !users_know(t->auth->users, USERS_ACCESS))

@@ -1,18 +1,15 @@
 #include "server/auth/disabled_user.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/stored_name.h"
 #include "server/front/front.h"
-#include "server/front/name_read.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
-
-#include <glib.h>
 
 /* In the arena of its ask. */
 struct user_status {
 	char *name;
 	bool is_disabled;
-	bool is_respelled; /* the other spelling of the domain is being read */
 };
 
 static void on_status_recorded(void *data, struct ask *a, const Tm__OpResult *r)
@@ -26,15 +23,12 @@ static void on_status_recorded(void *data, struct ask *a, const Tm__OpResult *r)
 			 LOG_STR("status", s->is_disabled ? "disabled" : "enabled"));
 }
 
-static void on_status_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+static void on_status_row(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
 {
 	struct user_status *s = data;
-	g_autofree char *other = s->is_respelled ? NULL : account_name_respelled(s->name);
 
-	if (f->outcome == TM__OUTCOME__NO_ACCOUNT && other != NULL) {
-		s->is_respelled = true;
-		name_read(a, &(struct name_query){ .name = other }, on_status_row, s);
-	} else if (f->account != NULL && f->account->disabled_elsewhere != s->is_disabled) {
+	(void)name;
+	if (f->account != NULL && f->account->disabled_elsewhere != s->is_disabled) {
 		Tm__Op *op = ask_op(a, f->account->name, TM__OP__WHAT_NOTE_ACCOUNT);
 
 		op->account_id = f->account->id;
@@ -56,7 +50,7 @@ void disabled_user_record(struct loop *l, const char *account, bool is_disabled)
 
 		s->name = arena_strdup(ask_arena(a), buf_span(&name));
 		s->is_disabled = is_disabled;
-		name_read(a, &(struct name_query){ .name = s->name }, on_status_row, s);
+		stored_name_find(a, &(struct name_query){ .name = s->name }, on_status_row, s);
 	}
 	buf_free(&name);
 }

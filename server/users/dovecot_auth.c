@@ -284,16 +284,15 @@ static void look_for_name(struct dovecot_auth *d, struct ask *q)
 	put_question(d, q);
 }
 
-/* A name that exists is refused. Dovecot need not know a master user, unless an LDAP directory
- * that may have disabled that user has not answered. */
+/* A name that exists is refused. Dovecot need not know a master user. */
 static void take_name(struct dovecot_auth *d, struct ask *q, bool exists)
 {
 	if (exists)
 		q->why = g_strdup("This account is not allowed to log in from your network");
 	users_answer(d->users, q,
-		     exists                           ? USERS_BLOCKED
-		     : q->is_master && !q->unanswered ? USERS_YES
-						      : USERS_NO,
+		     exists         ? USERS_BLOCKED
+		     : q->is_master ? USERS_YES
+				    : USERS_NO,
 		     NULL);
 }
 

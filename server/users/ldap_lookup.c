@@ -2,6 +2,7 @@
 
 #include "server/users/ldap_entry.h"
 #include "server/users/ldap_filter.h"
+#include "storage/base/idna.h"
 
 #include <assert.h>
 #include <string.h>
@@ -166,20 +167,42 @@ static bool can_bind_with(struct span password)
 	return password.bytes > 0 && memchr(password.at, '\0', password.bytes) == NULL;
 }
 
+static int search_user(const struct entry_lookup *k, const char *name, LDAPMessage **ret)
+{
+	const struct ldap_options *o = k->options;
+	const char *const attributes[] = { LDAP_STATUS_ATTRIBUTES, "uid", o->name_attribute,
+					   o->quota_attribute, NULL };
+	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
+
+	assert(filter != NULL);
+	return ldap_link_search(k->link, &(struct ldap_query){ o->base, filter, attributes, 2 },
+				ret);
+}
+
+/* Only a password is asked for under a single spelling of its domain, and `mail` must be ASCII. */
+static int search_either_spelling(const struct entry_lookup *k, LDAPMessage **ret)
+{
+	const char *name = k->question->account;
+	g_autofree char *ascii = idna_address_to_ascii(name);
+	int rc = search_user(k, name, ret);
+
+	if (rc != LDAP_SUCCESS || k->question->about != USERS_PASSWORD ||
+	    strcmp(ascii, name) == 0 || ldap_first_entry(ldap_link_handle(k->link), *ret) != NULL)
+		return rc;
+	(void)ldap_msgfree(g_steal_pointer(ret));
+	return search_user(k, ascii, ret);
+}
+
 int ldap_lookup(struct ldap_link *link, const struct ldap_options *o, const struct ask *q,
 		struct ldap_finding *ret)
 {
 	struct entry_lookup k = { .link = link, .options = o, .question = q, .finding = ret };
-	const char *const attributes[] = { LDAP_STATUS_ATTRIBUTES, "uid", o->name_attribute,
-					   o->quota_attribute, NULL };
-	g_autofree char *filter = ldap_filter_for_user(o->filter, q->account);
 	LDAPMessage *entries = NULL;
 
-	assert(filter != NULL && q->about != USERS_TOKEN);
+	assert(q->about != USERS_TOKEN);
 	if (q->about == USERS_PASSWORD && !can_bind_with(ask_secret(q)))
 		return conclude_lookup(&k, USERS_NO, NULL);
-	int rc = ldap_link_search(link, &(struct ldap_query){ o->base, filter, attributes, 2 },
-				  &entries);
+	int rc = search_either_spelling(&k, &entries);
 
 	if (rc == LDAP_SUCCESS || rc == LDAP_SIZELIMIT_EXCEEDED)
 		rc = answer_from_entries(&k, entries, rc == LDAP_SIZELIMIT_EXCEEDED);

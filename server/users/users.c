@@ -202,10 +202,11 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 		login_cache_right(cache_for(u, q), &l, &right, clock_boot_ms());
 }
 
-/* USERS_ACCESS names the account itself, whatever its entry is called. */
+/* USERS_ACCESS names the account itself, whatever its entry is called. A later source cannot enable
+ * a user whom an earlier one has disabled, or may have. */
 void users_record_disabled(struct users *u, struct ask *q, const char *account, bool is_disabled)
 {
-	if (!users_know(u, USERS_ACCESS))
+	if (!users_know(u, USERS_ACCESS) || q->is_disabled || (q->unanswered && !is_disabled))
 		return;
 	login_cache_set_ban(u->cache, account, LOGIN_BAN_DISABLED, is_disabled);
 	g_free(q->status_account);
@@ -364,12 +365,16 @@ static void go_on(struct users *u, struct ask *q)
 void users_answer(struct users *u, struct ask *q, enum users_said said, const char *called)
 {
 	silence_answered(&u->silence[q->source], clock_boot_ms());
-	if (said == USERS_NO) {
+	if (said == USERS_YES && q->about == USERS_PASSWORD && q->is_disabled)
+		said = USERS_BLOCKED;
+	/* Access needs the consent of all sources. */
+	if (said == USERS_NO || (said == USERS_YES && q->about == USERS_ACCESS && q->unanswered)) {
 		q->source++;
 		go_on(u, q);
 		return;
 	}
 	q->called = g_strdup(called);
+	q->answer.is_partial = q->unanswered;
 	remember(u, q, said);
 	leave_line(u, q);
 	end(u, q, said);
@@ -393,6 +398,8 @@ static void begin(struct message *m, void *receiver)
 	struct login_said cached;
 
 	if (!q->skips_cache && look(u, q, &cached) == CACHED_FRESH) {
+		if (q->wants_quota) /* the other spelling of its domain has just been unknown */
+			login_cache_set_ban(u->cache, q->account, LOGIN_BAN_REMOVED, false);
 		end_cached(u, q, &cached);
 		return;
 	}

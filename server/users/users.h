@@ -79,6 +79,7 @@ struct users_answer {
 	struct token_grant grant; /* with YES for a token */
 	char *const *groups; /* with the quota; ends with NULL; NULL: the server assigns none */
 	bool is_cached;      /* with YES; a late answer from the cache has no groups */
+	bool is_partial;     /* with YES: an earlier source has not answered */
 	int64_t confirmed; /* with `is_cached`: when the server gave that answer, in unix seconds */
 };
 

@@ -10,6 +10,7 @@ from urllib.parse import quote
 import pytest
 
 from lib import imapc
+from lib.http_users import Service
 from lib.mails import simple_mail
 from lib.mtac import tidemark
 from lib.server import binary
@@ -289,6 +290,31 @@ def test_a_disabled_user_stays_locked_out_after_the_removal(new_slapd: NewSlapd)
         site.server.wait_log("user's status")
         slapd.change(user_dn("joe"), "delete")
         assert site.log_in(JOE, app) == BLOCKED
+
+
+def test_a_second_source_does_not_let_a_disabled_user_in(new_slapd: NewSlapd) -> None:
+    slapd = new_slapd()
+    with contextlib.closing(Service()) as service, \
+            LdapSite([slapd.url], {"url": service.url, "timeout": "60s"}) as site:
+        service.passwords = {JOE: "former", ANN: "former"}
+        assert site.log_in(JOE, "former") == site.log_in(ANN, "former") == "OK"
+        slapd.replace(user_dn("joe"), "nsAccountLock", "TRUE")
+        assert site.log_in(JOE, "former") == BLOCKED
+        site.server.wait_log("user's status")
+        slapd.kill()
+        assert [site.log_in(name, "former") for name in (JOE, ANN)] == [BLOCKED, "OK"]
+
+
+def test_an_entry_may_spell_the_domain_in_ascii(new_slapd: NewSlapd) -> None:
+    slapd, kim = new_slapd(), "kim@b\u00fccher.example"
+    slapd.add_user("kim", mail="kim@xn--bcher-kva.example")
+    with LdapSite([slapd.url], {"cache": "1h", "timeout": "60s"}) as site:
+        site.server.admin.add(kim, None)
+        app = site.app_password(quote(kim))
+        assert [site.log_in(kim), site.log_in(kim, "wrong")] == ["OK", FAILED]
+        assert site.deliver(kim) == site.deliver(kim) == 250
+        slapd.kill()
+        assert site.log_in(kim, app) == "OK"
 
 
 def test_a_disabled_or_removed_master_user_opens_no_account(new_slapd: NewSlapd) -> None:
