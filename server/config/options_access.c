@@ -143,7 +143,8 @@ static const struct option rows[] = {
 	  .doc = "URL of an HTTP service that checks the passwords of accounts that have no "
 		 "password in Tidemark. The service receives {\"username\", \"password\", "
 		 "\"real_rip\", \"service\"} by POST, and answers {\"success\": true} or false, as "
-		 "in mailcow. The value of \"service\" is imap, jmap, pop3, sieve or smtp." },
+		 "in mailcow. The value of \"service\" is console, imap, jmap, pop3, sieve or "
+		 "smtp." },
 	{ "users.url-ca", OPTION_STRING, AT(users.http_ca), .example = "/etc/tidemark/users.pem",
 	  .doc = "CA certificates for users.url, in PEM, or the service's own certificate if it is "
 		 "self-signed. Defaults to the system's CA certificates." },

@@ -109,7 +109,7 @@ class AliasImport:
             return "skipped"
         if name_key(name) in self.accounts or name_key(name) in keys(targets):
             raise BadEntry("an alias cannot have the name of an account; forward the account's "
-                           "mail with redirect in a Sieve script")
+                           "mail with `tidemark account forward`")
         if (old := self.existing.get(name_key(name))) is not None:
             return self.outcome(keys(old["targets"]) == keys(targets), lambda: self.note(
                 self.admin.ask("PUT", "/aliases/" + path_part(name), {"targets": targets})))

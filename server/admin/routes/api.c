@@ -294,12 +294,12 @@ static const struct operation operations[] = {
 	  .body = "blocked:string? pause_forwarding:boolean networks:[string] scope:" LOGIN_SCOPES,
 	  .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/addresses", addresses_get, .roles = FOR_STAFF,
-	  .summary = "List the addresses that an account may send from by JMAP, in addition to "
+	  .summary = "List the addresses that an account may send from, in addition to "
 		     "its own address.",
 	  .answer = "addresses*:[string]", .faults = "404 503" },
 	{ "PUT", "/accounts/{name}/addresses", addresses_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .audit = "set the additional sender addresses of {name} to {.addresses}",
-	  .summary = "Set the addresses that an account may send from by JMAP. *@example.org "
+	  .summary = "Set the addresses that an account may send from. *@example.org "
 		     "means all addresses of a domain. A domain token can only assign addresses "
 		     "in its own domain.",
 	  .body = "addresses*:[string]", .status = 204, .faults = "404 409 503" },

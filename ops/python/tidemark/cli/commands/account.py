@@ -189,7 +189,7 @@ COMMAND = Command(
           json=CHANGED + ' Without SCOPE, it prints {"name":..,"scope":SCOPE}.'),
      Verb("addresses", "show or set an account's additional sender addresses",
           "account.verbs:Account.addresses",
-          """Sets the sender addresses that the account may use over JMAP in addition to its
+          """Sets the sender addresses that the account may use in addition to its
           own, such as info@example.org, or '*@example.org' for a whole domain. "none" removes
           all additional addresses. If you specify no address, the command shows the current
           ones. This setting does not affect incoming mail: your MTA decides where mail for
