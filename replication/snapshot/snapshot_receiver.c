@@ -54,7 +54,7 @@ struct snapshot_receiver {
 	bool has_last; /* the stream ends at `expected`: */
 	uint64_t rows, checksum;
 	struct log_pos pos;
-	unsigned percent;
+	struct row_progress progress;
 
 	/* A step's, or the loop's while none is under way. */
 	struct row_sink sink;
@@ -235,12 +235,9 @@ static bool take_result(struct snapshot_receiver *r)
 static void back_written(struct snapshot_work *w)
 {
 	struct snapshot_receiver *r = receiver_of(w);
-	struct span key = span_of(r->sink.key.at, r->sink.key.bytes);
 
 	r->have = r->written;
-	if (key.bytes > KEY_GENERATION_BYTES)
-		r->percent = row_key_percent(
-			span_of(key.at + KEY_GENERATION_BYTES, key.bytes - KEY_GENERATION_BYTES));
+	row_progress_note(&r->progress, span_of(r->sink.key.at, r->sink.key.bytes));
 	if (r->end || take_result(r)) {
 		if (!r->end)
 			tell(r, false, r->heard_ms);
@@ -260,7 +257,7 @@ static void back_verified(struct snapshot_work *w)
 			return;
 		}
 		r->state = RECEIVER_ASIDE;
-		r->percent = 100;
+		r->progress.percent = 100;
 		tell(r, false, r->heard_ms);
 		r->event(r->data, SNAPSHOT_ASIDE);
 	}
@@ -503,5 +500,5 @@ int snapshot_receiver_result(const struct snapshot_receiver *r)
 
 int snapshot_receiver_percent(const struct snapshot_receiver *r)
 {
-	return (int)r->percent;
+	return (int)r->progress.percent;
 }

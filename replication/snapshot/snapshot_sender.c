@@ -53,7 +53,7 @@ struct snapshot_sender {
 	uint64_t rewound_ms; /* after a gap */
 	uint64_t heard_ms;
 	uint64_t now_ms; /* when it was last called */
-	unsigned percent;
+	struct row_progress progress;
 
 	/* A step's, or the loop's while none is under way. */
 	struct kv_snapshot *snapshot;
@@ -239,9 +239,8 @@ static void back(struct snapshot_work *w)
 		return;
 	}
 	s->hold = s->pos.seq;
-	if (!start->is_index && at->key_bytes > KEY_GENERATION_BYTES)
-		s->percent = row_key_percent(span_of(at->key + KEY_GENERATION_BYTES,
-						     at->key_bytes - KEY_GENERATION_BYTES));
+	if (!start->is_index)
+		row_progress_note(&s->progress, span_of(at->key, at->key_bytes));
 	pump(s);
 }
 
@@ -297,7 +296,7 @@ void snapshot_sender_take(struct snapshot_sender *s, const struct snapshot_credi
 		snapshot_sender_end(s);
 	} else if (c->done) {
 		s->state = SENDER_DONE;
-		s->percent = 100;
+		s->progress.percent = 100;
 		if (!s->work.busy)
 			let_go(s);
 	} else if (s->state == SENDER_STREAMING) {
@@ -376,5 +375,5 @@ log_seq snapshot_sender_hold(const struct snapshot_sender *s)
 
 int snapshot_sender_percent(const struct snapshot_sender *s)
 {
-	return (int)s->percent;
+	return (int)s->progress.percent;
 }

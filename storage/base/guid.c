@@ -35,6 +35,11 @@ guid guid_draw_ordered(void)
 	return with_time(guid_draw_random(), clock_real_us() / US_PER_MS);
 }
 
+uint64_t guid_time_ms(guid g, uint64_t now_ms)
+{
+	return time_of(g) >= first_ordered_ms && time_of(g) <= now_ms ? time_of(g) : 0;
+}
+
 /* Returns ERR_NOT_FOUND if the set has no id from that period. */
 static int find_in_period(guid_successor *next, void *data, uint64_t from_ms, uint64_t to_ms,
 			  guid *ret)

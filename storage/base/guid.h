@@ -12,6 +12,8 @@
 guid guid_draw_random(void);
 /* Returns 48 bits of milliseconds, followed by 80 random bits. */
 guid guid_draw_ordered(void);
+/* Returns the time of an id that looks ordered and is not later than `now_ms`, or 0. */
+uint64_t guid_time_ms(guid g, uint64_t now_ms);
 
 /* Finds the first id of a set after `after`. Returns ERR_NOT_FOUND if there is none. */
 typedef int guid_successor(void *data, guid after, guid *ret);

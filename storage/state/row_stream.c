@@ -1,6 +1,8 @@
 #include "storage/state/row_stream.h"
 
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/guid.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/bodies/bulk_mover.h"
@@ -214,6 +216,8 @@ void row_sink_free(struct row_sink *k)
 
 /* ---- about ---- */
 
+enum { ID_PARTS = 256, US_PER_MS = 1000 };
+
 /* What comes before a table's rows, and its own share. */
 static const struct share {
 	uint8_t before, own;
@@ -222,12 +226,33 @@ static const struct share {
 	[TABLE_BODY] = { 10, 85 },  [TABLE_SHAPE] = { 95, 5 },
 };
 
-unsigned row_key_percent(struct span key)
+/* Returns the part of the bodies that precede `body`, of ID_PARTS. */
+static uint64_t part_of_bodies(struct row_progress *p, guid body)
 {
-	unsigned t = key.bytes == 0 ? 0 : (uint8_t)key.at[0];
+	uint64_t now_ms = clock_real_us() / US_PER_MS, ms = guid_time_ms(body, now_ms);
 
-	if (t > TABLE_LAST)
-		return 0;
-	unsigned first = key.bytes < 2 ? 0 : (uint8_t)key.at[1]; /* of a guid */
-	return shares[t].before + shares[t].own * first / 256;
+	if (!p->has_seen_body)
+		p->first_ms = ms;
+	p->has_seen_body = true;
+	if (p->first_ms == 0 || ms < p->first_ms)
+		return body.b[0];
+	return (ms - p->first_ms) * ID_PARTS / (now_ms - p->first_ms + 1);
+}
+
+void row_progress_note(struct row_progress *p, struct span key)
+{
+	const size_t id_at = KEY_GENERATION_BYTES + 1;
+	guid id = { { 0 } };
+
+	if (key.bytes < id_at || (uint8_t)key.at[id_at - 1] > TABLE_LAST)
+		return;
+	const unsigned table = (uint8_t)key.at[id_at - 1];
+
+	if (key.bytes >= id_at + sizeof(id))
+		memcpy(&id, key.at + id_at, sizeof(id));
+	uint64_t part = table == TABLE_BODY ? part_of_bodies(p, id) : id.b[0];
+	unsigned percent = shares[table].before + (unsigned)(shares[table].own * part / ID_PARTS);
+
+	if (percent > p->percent)
+		p->percent = percent;
 }

@@ -80,9 +80,15 @@ int row_sink_persist(const struct row_sink *k);
 void row_sink_discard(struct row_sink *k);
 void row_sink_free(struct row_sink *k); /* leaves {0} */
 
-/* How far a stream is whose newest row has this key (from its table on), in percent, about: most of
- * a partition is bodies, and a random guid says how many came before. Ordered ones (guid.h) all
- * give the lowest value of their table. */
-unsigned row_key_percent(struct span key);
+/* An estimate of how far a stream is; {0} at first. Most of a partition is bodies, whose ids
+ * (guid.h) show how many came before: a random one by its value, and an ordered one by its time. In
+ * a partition that begins with random ids, the estimate rests during the ordered ones. */
+struct row_progress {
+	unsigned percent;
+	bool has_seen_body;
+	uint64_t first_ms; /* of the first body that it has seen; 0: its id was random */
+};
+/* `key` is that of the stream's newest row, or the lowest key above it. */
+void row_progress_note(struct row_progress *p, struct span key);
 
 #endif

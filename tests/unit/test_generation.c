@@ -2,6 +2,7 @@
  * of another (generation.h). */
 #include "tests/unit/rows_fixture.h"
 
+#include "storage/base/clock.h"
 #include "storage/datadir/db.h"
 
 enum { PIECES_MAX = 64, MESSAGES = 30 };
@@ -322,21 +323,21 @@ END_TEST
 
 START_TEST(keys_say_how_far_it_is)
 {
+	const bool is_ordered = _i == 1;
+	const uint64_t now_ms = clock_real_us() / 1000, step_ms = 1000000;
+	struct row_progress progress = { 0 };
 	struct key k;
-	unsigned last = 0;
 
-	for (int first = 0; first < 256; first += 15) {
-		guid g = { { (uint8_t)first } };
-		struct span key = key_body(&k, from, g, false, 0);
-		unsigned now = row_key_percent(
-			span_of(key.at + KEY_GENERATION_BYTES, key.bytes - KEY_GENERATION_BYTES));
+	row_progress_note(&progress, span_of("", 0));
+	ck_assert_uint_eq(progress.percent, 0);
+	for (unsigned part = 0; part < 256; part += 15) {
+		guid g = { { (uint8_t)part } };
 
-		ck_assert_uint_ge(now, last);
-		ck_assert_uint_lt(now, 100);
-		last = now;
+		if (is_ordered)
+			be64_put(g.b, (now_ms - (256 - part) * step_ms) << 16);
+		row_progress_note(&progress, key_body(&k, from, g, false, 0));
+		ck_assert_int_le(abs((int)progress.percent - (int)(10 + 85 * part / 256)), 1);
 	}
-	ck_assert_uint_ge(last, 90);
-	ck_assert_uint_eq(row_key_percent(span_of("", 0)), 0);
 }
 END_TEST
 
@@ -355,7 +356,7 @@ int main(void)
 	tcase_add_test(c, only_what_is_pointed_to_outlives_a_start);
 	tcase_add_test(c, a_store_from_the_time_of_its_installation_is_too_old);
 	tcase_add_test(c, a_log_that_does_not_fit_begins_anew);
-	tcase_add_test(c, keys_say_how_far_it_is);
+	tcase_add_loop_test(c, keys_say_how_far_it_is, 0, 2);
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_NORMAL);
 	int failed = srunner_ntests_failed(r);
