@@ -202,10 +202,10 @@ static int forget_if_unstored(void *data, struct span key, struct span value)
 		return ERR_CORRUPT;
 	const struct indexed_mailbox m = { o.partition, { o.id }, o.uidvalidity, k.account };
 
-	if (!u->is_stored(u->data, m, k.known)) {
-		index_numbers_delete(u->batch, m);
-		u->has_any = true;
-	}
+	if (k.known == 0 || u->is_stored(u->data, m, k.known))
+		return OK;
+	u->has_any = true;
+	index_numbers_reset(u->batch, m);
 	return OK;
 }
 
@@ -231,7 +231,8 @@ int text_index_forget_unstored(struct text_index *x, partition_id p,
 	if (rc == OK && u.has_any)
 		rc = index_write(x, u.batch);
 	kv_batch_free(&u.batch);
-	return rc;
+	/* Otherwise the messages would return if the store were reopened. */
+	return rc == OK && u.has_any ? kv_flush(x->kv) : rc;
 }
 
 /* ---- all mailboxes ---- */

@@ -224,6 +224,12 @@ void index_numbers_delete(struct kv_batch *b, struct indexed_mailbox m)
 			index_key_segment(&hi, INDEX_NUMBERS, owner_mailbox(m), UINT32_MAX) });
 }
 
+void index_numbers_reset(struct kv_batch *b, struct indexed_mailbox m)
+{
+	index_numbers_delete(b, m);
+	known_put(b, m, &(struct index_known){ .account = m.account });
+}
+
 /* ---- what is expunged ---- */
 
 bool index_numbers_are_many(const struct index_known *k)

@@ -43,6 +43,8 @@ int index_numbers_append(struct kv *kv, struct kv_batch *b, struct indexed_mailb
 			 struct index_known *k, const struct index_numbers *more);
 /* Everything about a mailbox. */
 void index_numbers_delete(struct kv_batch *b, struct indexed_mailbox m);
+/* Does the same, but keeps an empty row, so that text_index_tidy() spares the account's words. */
+void index_numbers_reset(struct kv_batch *b, struct indexed_mailbox m);
 
 /* Would it be worth it to drop the expunged ones? */
 bool index_numbers_are_many(const struct index_known *k);

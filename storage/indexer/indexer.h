@@ -18,8 +18,8 @@
  *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h).
  *	IX6  A mailbox is indexed only up to its first unavailable body, and is retried later.
  *	IX7  A message that state/ lacks counts as expunged only after the index has forgotten all
- *	     mailboxes in which it is ahead of these rows. It is ahead after a crash, and while a
- *	     partition is on other nodes.
+ *	     mailboxes in which it is ahead of these rows. It is ahead after a crash, when state/
+ *	     has been reopened, and while a partition is on other nodes.
  *
  * When other threads need all cores, each indexer takes 5% of one. A mailbox in which a search had
  * to read more than 100 unindexed messages is indexed at full speed. Indexing pauses while the disk

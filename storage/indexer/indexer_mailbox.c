@@ -126,15 +126,14 @@ static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id
 			 const GArray *mails, uint32_t upto)
 {
 	struct index_writer *w = index_writer_new(x->o.index, m, a);
-	uint32_t generation = store_pgen(x->store, m.partition).generation;
 
 	x->bodies = store_view_open(x->store, "", &x->stopping);
 	int rc = add_mails(x, w, m, mails, &upto);
 	int written = may_go_on(x);
 
 	store_view_close(&x->bodies);
-	if (store_pgen(x->o.store, m.partition).generation != generation)
-		rc = ERR_NOT_FOUND; /* IX3; it is looked through as a whole */
+	if (indexer_rows_are_replaced(x, m.partition))
+		rc = ERR_BUSY;
 	else if (written == OK && upto > text_index_known(x->o.index, m))
 		written = index_writer_finish(&w, upto);
 	index_writer_free(&w);
@@ -147,7 +146,7 @@ static int open_intact_rows(struct indexer *x, partition_id p, struct store_snap
 {
 	int rc = store_snapshot_open(x->store, ret);
 
-	if (rc < 0 || store_pgen(x->o.store, p).generation == store_pgen(x->store, p).generation)
+	if (rc < 0 || !indexer_rows_are_replaced(x, p))
 		return rc;
 	store_snapshot_close(ret);
 	return ERR_BUSY;

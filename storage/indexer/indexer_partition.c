@@ -106,21 +106,31 @@ static bool is_stored(void *snapshot, struct indexed_mailbox m, uint32_t uid)
 	       uidvalidity == m.uidvalidity && uid < uidnext;
 }
 
+bool indexer_rows_are_replaced(const struct indexer *x, partition_id p)
+{
+	return x->aligned[p.v].generation != store_pgen(x->o.store, p).generation ||
+	       x->aligned[p.v].epoch != kv_epoch(x->o.state);
+}
+
 int indexer_align(struct indexer *x)
 {
 	const struct pgen p = store_pgen(x->store, x->partition);
+	const struct rows_version now = { p.generation, kv_epoch(x->o.state) };
+	struct rows_version *aligned = &x->aligned[p.partition.v];
 	struct store_snapshot *s = NULL;
 
-	if (x->aligned[p.partition.v] == p.generation)
+	if (aligned->generation == now.generation && aligned->epoch == now.epoch)
 		return OK;
 	int rc = store_snapshot_open(x->store, &s);
 
 	if (rc == OK)
 		rc = text_index_forget_unstored(x->o.index, p.partition, is_stored, s);
 	store_snapshot_close(&s);
-	if (rc == OK)
-		x->aligned[p.partition.v] = p.generation;
-	return rc;
+	if (rc < 0)
+		return rc;
+	*aligned = now;
+	atomic_store(&x->looked_at[p.partition.v], 0); /* for the mailboxes that it has forgotten */
+	return OK;
 }
 
 static int keep_mark(void *data, struct indexed_mailbox m)

@@ -42,6 +42,12 @@ struct cold_burst {
 	uint64_t resume_ms; /* boot time: the end of that pause */
 };
 
+/* While this stays the same, a partition's rows only advance. */
+struct rows_version {
+	uint32_t generation;
+	uint32_t epoch; /* of state/, which may fall back when it is reopened */
+};
+
 struct note;
 
 struct indexer_group {
@@ -77,10 +83,10 @@ struct indexer {
 	_Atomic uint32_t *looked_at; /* generation of each partition; 0: look again */
 
 	/* The thread's. */
-	uint32_t *aligned;          /* by partition, the generation for which IX7 holds; 0: none */
-	GHashTable *waiting;        /* struct waiting */
-	GHashTable *unmerged;       /* struct unmerged */
-	_Atomic uint64_t messages;  /* in all of them and in notes; anyone reads */
+	struct rows_version *aligned; /* by partition, those for which IX7 holds; {0}: none */
+	GHashTable *waiting;          /* struct waiting */
+	GHashTable *unmerged;         /* struct unmerged */
+	_Atomic uint64_t messages;    /* in all of them and in notes; anyone reads */
 	_Atomic uint64_t oldest_ms; /* the first of all first_ms; 0: nothing waits; anyone reads */
 	uint64_t next_age_ms;       /* when it is looked for again */
 	uint64_t next_sweep_ms;
@@ -114,6 +120,8 @@ void indexer_resume_others(struct indexer *x);
 bool indexer_claim(struct indexer *x, partition_id p);
 /* Establishes IX7 for the partition at hand, unless it holds already. */
 int indexer_align(struct indexer *x);
+/* Returns whether rows of the partition may have vanished since then (IX3). */
+bool indexer_rows_are_replaced(const struct indexer *x, partition_id p);
 /* What the index writes, and then merges, needs some for a while that others must not lack. */
 bool indexer_has_room(const struct indexer *x);
 /* After each piece of work: deliveries come first. */

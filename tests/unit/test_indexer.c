@@ -27,6 +27,8 @@ static void node_open(struct node *n, const struct fixture_dir *dir)
 	n->f = (struct flush_partition){ .p = store_pgen(n->db->store, (partition_id){ 0 }),
 					 .keeps_log = true };
 	ck_assert_int_eq(flusher_register(n->db->flusher, &n->f), OK);
+	ck_assert(indexer_claim(n->db->indexer, n->f.p.partition)); /* as before every turn */
+	text_index_release(n->db->index, n->f.p.partition);
 }
 
 static void node_start(struct node *n, const struct fixture_dir *dir)
@@ -257,6 +259,7 @@ START_TEST(a_partition_that_leaves_and_returns_loses_no_word)
 	open_with_merge_due(&n, &dir);
 	store_set_pgen(n.db->store, empty);
 	ck_assert(indexer_merge_next(n.db->indexer));
+	ck_assert_uint_eq(known(&n, 1), 0);
 	store_set_pgen(n.db->store, n.f.p);
 	take_turn(&n);
 	ck_assert_uint_eq(find(&n, 1, "fox"), 1 + 2 + 3 + 4);
