@@ -51,9 +51,10 @@ def test_required_refuses_an_unencrypted_directory(plain):
 def test_the_other_places_of_a_machine(plain):
     def machine(mode):
         return types.SimpleNamespace(program=binary(), conf=plain, etcd_data=plain + "/missing",
+                                     mta_keys=plain,
                                      config=types.SimpleNamespace(value=lambda _: mode))
     (warning,) = troubles.encryption_of(encryption.local_encryption(machine("required")))
-    assert "keys (%s)" % plain in warning.what and "etcd" not in warning.what
+    assert warning.what.count("keys (%s)" % plain) == 2 and "etcd" not in warning.what
     assert encryption.local_encryption(machine("external")).unencrypted == []
     swaps = "Filename Type\n/dev/zram0 partition\n/my\\040swap file\n"
     assert encryption.swap_files(swaps) == ["/my swap"]

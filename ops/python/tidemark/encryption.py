@@ -40,7 +40,8 @@ def local_encryption(machine: Machine) -> LocalEncryption:
     mode = machine.config.value("encryption") if os.access(machine.program, os.X_OK) else ""
     if mode not in ("none", "required"):
         return LocalEncryption()
-    places = [("etcd's data", machine.etcd_data), ("keys", machine.conf), ("backups", BACKUPS),
+    places = [("etcd's data", machine.etcd_data), ("keys", machine.conf),
+              ("domains' keys", machine.mta_keys), ("backups", BACKUPS),
               ("temporary files", TEMPORARY), ("logs", LOGS),
               *(("swap", name) for name in swap_files(read("/proc/swaps")))]
     return LocalEncryption(mode == "required", [
