@@ -43,13 +43,8 @@ def node():
 
 @pytest.fixture
 def disk(node):
-    try:
-        small = disks.SmallDisk(node.data)
-    except OSError as e:
-        pytest.skip("cannot mount a tmpfs: %s" % e)
-    yield small
-    node.kill()
-    small.end()
+    with disks.small_disk_for(node) as small:
+        yield small
 
 
 def restart(node, env):

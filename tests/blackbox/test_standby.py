@@ -597,11 +597,7 @@ def test_a_nearly_full_disk_retains_no_log_for_the_standby(make_site):
     if not with_hooks():
         pytest.skip("the binary has no adjustable bounds")
     main = make_site(partitions=64, env={"TIDEMARK_RETAINED_LOG_BYTES": "1000000000"})
-    try:
-        disk = disks.SmallDisk(main.data, 512 << 20)
-    except OSError as e:
-        pytest.skip("cannot mount a tmpfs: %s" % e)
-    try:
+    with disks.small_disk_for(main, 512 << 20) as disk:
         add_users(main.start().admin, main.connect)
         standby = make_site().join(main.admin, [main.link]).start()
         standby.wait_synced()
@@ -616,9 +612,6 @@ def test_a_nearly_full_disk_retains_no_log_for_the_standby(make_site):
         assert "snapshot installed" in "".join(standby.logs)
         take_over(standby, "switch")
         assert messages(standby.connect) == mails
-    finally:
-        main.kill()
-        disk.end()
 
 
 def test_an_erasure_waits_for_the_log_only_until_the_standby_has_it(make_site):

@@ -147,8 +147,6 @@ def test_jmap_can_delete_and_must_retry_other_changes(make_server, small_disk):
     consistent(server)
 
 
-@pytest.mark.slow
-@pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")
 def test_a_retry_that_cannot_be_recognized_does_not_bounce(make_server, small_disk):
     server = make_server(parent=small_disk).start()
     server.admin.add("sue", books.PASSWORD)
@@ -162,6 +160,8 @@ def test_a_retry_that_cannot_be_recognized_does_not_bounce(make_server, small_di
     assert attempt(port, ["sue"], mail) == [250]
 
 
+@pytest.mark.slow
+@pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")
 def test_an_import_goes_on_when_there_is_room(make_server, small_disk):
     """Nothing overtakes what found none."""
     server, dovecot = make_server(parent=small_disk).start(), dovecots.Dovecot().start()

@@ -1,9 +1,11 @@
 """disks.py: disks in trouble, for the data of one node: a tmpfs that can be narrowed until it is
 full, and file systems in a file that can hang or lose power."""
+import contextlib
 import fcntl
 import os
 import struct
 import subprocess
+import unittest
 
 ROOMY = 8 << 30  # bytes; only what is used takes memory
 IMAGE_BYTES = 2 << 30  # ... takes space
@@ -128,3 +130,17 @@ class HangingDisk(ImageDisk):
     def end(self):
         subprocess.run(["fsfreeze", "-u", self.where], check=False, stderr=subprocess.DEVNULL)
         super().end()
+
+
+@contextlib.contextmanager
+def small_disk_for(server, size=ROOMY):
+    """Mounts a SmallDisk as the server's data directory, or skips the test. Kills the server."""
+    try:
+        disk = SmallDisk(server.data, size)
+    except OSError as e:
+        raise unittest.SkipTest("cannot mount a tmpfs: %s" % e)
+    try:
+        yield disk
+    finally:
+        server.kill()
+        disk.end()
