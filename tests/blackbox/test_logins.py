@@ -135,6 +135,15 @@ def test_a_mask_or_a_disabled_row_opens_no_account(connect, admin, server, name)
     assert plain(connect(), name + "-c", "pw").code == "CONTACTADMIN"
 
 
+def test_an_update_changes_only_the_passwords_that_its_table_states(connect, admin, server, name):
+    def opens_after(text):
+        assert ops_account(server, "import", "-", "--update", text=text % name).returncode == 0
+        return plain(connect(), name, "pw").ok
+    admin.add(name, "pw")
+    assert opens_after("email,active\n%s,1\n")
+    assert not opens_after("name\tpassword\n%s\tNULL\n")
+
+
 def test_an_update_lifts_only_the_restrictions_that_its_table_states(admin, server, name):
     def restrictions_after(text):
         assert ops_account(server, "import", "-", "--update", text=text % name).returncode == 0

@@ -44,7 +44,7 @@ def bring(admin: Admin, line: Line, said: Given, closed: set[str]) -> str:
         done = "changed"
     if limited or (done == "changed" and line.stated and name_key(line.name) in closed):
         admin.ask("PUT", path + "/access", {key: getattr(line.access, key) for key in line.stated})
-    if (limited or done == "changed") and not line.is_masked:
+    if (limited or done == "changed") and not line.keeps_password():
         admin.ask("PUT", path, secret)
     if line.quota.limits and not has_quota:
         try:
@@ -60,7 +60,7 @@ def preview(line: Line, exists: bool, update: bool) -> str:
     if exists and not update:
         say("line %d, %s: would stay as it is" % (line.number, line.name))
         return "existing"
-    facts = ["with its present password" if exists and line.is_masked else
+    facts = ["with its present password" if exists and line.keeps_password() else
              "without a password" if line.hash is None else "with a password",
              "with its present status" if exists and "blocked" not in line.stated else
              "active" if line.access.blocked is None else "blocked",

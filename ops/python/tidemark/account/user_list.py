@@ -44,9 +44,14 @@ class Line(NamedTuple):
     hash: str | None  # as the admin port takes it; None: there is no password
     quota: Quota
     access: Access
-    is_masked: bool   # the list hides the password, so an existing account keeps its own
+    is_masked: bool   # the list hides the password
+    has_password_column: bool
     is_disabled: bool  # by a status column
     stated: tuple[str, ...]  # the fields of `access` that the list has a say in
+
+    def keeps_password(self) -> bool:
+        """Returns whether an existing account keeps its own."""
+        return self.is_masked or not self.has_password_column
 
 
 class UserList(NamedTuple):
@@ -230,7 +235,8 @@ def stated_access(fields: Fields, access: Access, has_status: bool) -> tuple[str
             + ("networks",) * bool(access.networks))
 
 
-def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool | None) -> Line:
+def line_of(fields: Fields, scheme: str, is_plaintext: bool, has_password_column: bool,
+            is_disabled: bool | None) -> Line:
     """`is_disabled` is None if the list has no status."""
     try:
         quota = quota_of(fields.quota)
@@ -240,8 +246,9 @@ def line_of(fields: Fields, scheme: str, is_plaintext: bool, is_disabled: bool |
     access = access_of(fields.extra)
     if is_disabled:
         access = access._replace(blocked=access.blocked or BLOCKED)
+    is_masked = is_mask(fields.password) and fields.password not in MEANS_NOTHING
     return Line(fields.row.number, fields.name, hash_of(fields, scheme, is_plaintext), quota,
-                access, is_mask(fields.password), bool(is_disabled),
+                access, is_masked, has_password_column, bool(is_disabled),
                 stated_access(fields, access, is_disabled is not None))
 
 
@@ -302,7 +309,8 @@ def read_users(path: str, scheme: str, rules: Rules) -> UserList:
             found.faults.append("line %d: %s" % (number, fault))
             continue
         try:
-            line = line_of(fields, scheme, is_plaintext, number in disabled if has_status else None)
+            line = line_of(fields, scheme, is_plaintext, column is not None,
+                           number in disabled if has_status else None)
             earlier = first.setdefault(name_key(line.name), line)
             if line.is_disabled and not earlier.is_disabled:
                 review.stops.append("line %d disables %s, but line %d does not; remove one of them"
