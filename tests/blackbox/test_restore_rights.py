@@ -7,6 +7,7 @@ import pytest
 
 from lib import imapc
 from lib.backups import Place, append, mails, next_second, rescue
+from lib.standbys import run_command
 from tidemark.backup.back import Back
 from tidemark.backup.session import Server
 from tidemark.imap import Imap, Refused
@@ -69,6 +70,19 @@ def test_a_recreated_folder_inherits_no_rights(site, tmp_path, command):
         site.ops(command, "joe", *["--into"] * (command == "restore"))
     assert [list(mails(c, folder)[0]) for folder in PRIVATE] == [[folder] for folder in PRIVATE]
     assert readable(site, "Work/Open", *PRIVATE) == ["Work/Open"] * (command != "rescue")
+
+
+@pytest.mark.ci
+def test_a_recreated_folder_inherits_no_paused_rights(site):
+    furnish(site.client())
+    site.ops("backup")
+    next_second()
+    for folder in reversed(PRIVATE):
+        site.client().okay("DELETE " + folder)
+    site.server.admin.checked("POST", "/accounts/joe/secure", {"password": "secret"})
+    site.ops("undelete", "joe")
+    run_command(site.server.admin, "account", "review", "joe", "--confirm-share", "ann")
+    assert readable(site, "Work/Open", *PRIVATE) == ["Work/Open"]
 
 
 @pytest.mark.parametrize("command, is_backup_later", [

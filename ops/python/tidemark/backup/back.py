@@ -180,9 +180,9 @@ class Back:
 
     def create_unshared(self, name: str) -> None:
         """CREATE copies the parent's ACL, and RENAME does not. Removing the inherited entries
-        afterward would leave them in place if the command is interrupted."""
-        if not any(name.startswith(above + "/") and guests_of(self.now, above)
-                   for above in self.here):
+        afterward would leave them in place if the command is interrupted. Any parent may be shared,
+        because GETACL hides paused entries."""
+        if not any(name.startswith(above + "/") for above in self.here):
             self.now.create(name)
             return
         if UNSHARED in self.here and not self.here[UNSHARED].state.messages:
