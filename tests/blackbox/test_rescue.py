@@ -129,7 +129,9 @@ def test_a_wrong_directory_or_name_is_no_success(node, tmp_path):
 
 
 @pytest.mark.ci
-def test_a_store_that_was_rebuilt_is_read_with_the_identity_of_its_node(node, tmp_path):
+@pytest.mark.parametrize("path", ["aside",
+                                  pytest.param("aside/1-replaced", marks=pytest.mark.slow)])
+def test_a_store_that_was_rebuilt_is_read_with_the_identity_of_its_node(node, tmp_path, path):
     saved = save(node, tmp_path / "saved")
     append(log_in(node), ["lost"])
     node.stop()
@@ -137,5 +139,5 @@ def test_a_store_that_was_rebuilt_is_read_with_the_identity_of_its_node(node, tm
     old = roll_back(node, saved, tmp_path / "old")
     for name in "state", "bulk":
         os.renames(old / name, old / "aside/1-replaced" / name)
-    rescue(node, old / "aside", code=1)  # Without a log, nothing proves that it is complete.
+    rescue(node, old / path, code=1)  # Without a log, nothing proves that it is complete.
     assert list(mails(log_in(node))[0]) == ["lost"]

@@ -40,6 +40,8 @@ def data_directories(path: str) -> list[str]:
     if os.path.isfile(os.path.join(data, "node")):
         aside = os.path.join(data, "aside")
         return [data, *map(data_of, items_in(aside) if os.path.isdir(aside) else [])]
+    if ITEM.fullmatch(os.path.basename(path)):  # A store that was replaced has no identity.
+        return [data]
     if items := items_in(path):
         return list(map(data_of, items))
     raise Trouble("%s is no data directory, because it lacks the file `node`, and it has no items "
