@@ -463,6 +463,16 @@ def test_an_account_stays_closed_until_the_command_is_repeated(shop):
 
 
 @pytest.mark.ci
+def test_an_account_that_has_released_its_name_is_not_recreated(shop):
+    shop.server.admin.add(ANN, "secret")
+    shop.ops("backup")
+    shop.ask("POST", PAGE + "/rename", {"name": "anna@" + SHOP})
+    shop.ask("DELETE", "/former-names/" + ANN)
+    said, _ = shop.ops("restore", "--domain", SHOP, "--into")
+    assert "it is now called anna@" + SHOP in said
+    assert ANN not in [account["name"] for account in shop.server.admin.list()]
+
+
 def test_reused_names_are_reported_and_left_alone(shop):
     furnish(shop)
     shop.ops("backup")

@@ -79,6 +79,9 @@ def begin(r: Recreation, account: SavedAccount) -> None:
     if now is None and is_in_domain and r.find("/aliases/" + path_part(account.name)):
         r.omit("the account " + account.name, "an alias has its name")
         return
+    if now is None and (name := r.users.name_of(account.name, account.identity)):
+        r.omit("the account " + account.name, "it is now called " + name)
+        return
     if now is None:
         create_closed(r, account)
     elif not unfinished_origin(now):

@@ -3,6 +3,7 @@ name at different times."""
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from dataclasses import dataclass, field
 
 from tidemark.admin import AdminError
@@ -65,6 +66,24 @@ def find_identity(admin: Admin, name: str) -> Identity | None:
     except AdminError as e:
         if e.status != 404:
             raise
+        return None
+
+
+class UserFinder:
+    """Finds the accounts of a server that were renamed, even if they have released their names."""
+
+    def __init__(self, admin: Admin) -> None:
+        self.admin = admin
+        self.names_by_creation: dict[int, list[str]] = defaultdict(list)
+        for row in admin.get("/accounts")["accounts"]:
+            self.names_by_creation[row["created"]].append(row["name"])
+
+    def name_of(self, former_name: str, identity: Identity) -> str | None:
+        """Returns a name that reaches this user's account, or None if there is no such account."""
+        for name in former_name, *self.names_by_creation[identity.created]:
+            found = find_identity(self.admin, name)
+            if found is not None and found.has_same_user(identity):
+                return name
         return None
 
 

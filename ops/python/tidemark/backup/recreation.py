@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from tidemark import admin, imap
 from tidemark.admin import Json, path_part
-from tidemark.backup.identity import find_identity
+from tidemark.backup.identity import UserFinder, find_identity
 from tidemark.backup.saved import Saved, SavedAccount, domain_of
 from tidemark.backup.session import Server
 from tidemark.messages import say
@@ -28,6 +28,7 @@ class Recreation:
         self.names: list[str] = []            # of the accounts that get their mail
         self.omissions: list[str] = []
         self.current: dict[str, str | None] = {}  # the results of name_now(), by key
+        self.users = UserFinder(self.admin)
 
     def omit(self, what: str, why: str) -> None:
         self.omissions.append("%s: %s" % (what, why))

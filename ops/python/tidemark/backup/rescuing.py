@@ -6,7 +6,6 @@ partition, but after a rollback each state may have mail of its own.
 from __future__ import annotations
 
 import os
-from collections import defaultdict
 from contextlib import closing
 
 from tidemark.account_names import name_key
@@ -15,7 +14,8 @@ from tidemark.backup.back import Back, known
 from tidemark.backup.cold_faults import find_pack_losses
 from tidemark.backup.commands import guarded, tell
 from tidemark.backup.healing import Healing, find_unreadable
-from tidemark.backup.identity import Identity, await_identity, find_identity, identity_of
+from tidemark.backup.identity import (Identity, UserFinder, await_identity, find_identity,
+                                      identity_of)
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.private_server import DamagedPartitions
 from tidemark.backup.session import Server, Session
@@ -34,17 +34,13 @@ class Rescue:
         self.wanted = {name_key(name): name for name in options.names}
         self.results: dict[str, Result] = {}  # by the name that the account had
         self.healed = 0  # messages
-        self.names_by_creation: dict[int, list[str]] = defaultdict(list)
-        for row in self.here.admin.get("/accounts")["accounts"]:
-            self.names_by_creation[row["created"]].append(row["name"])
+        self.users = UserFinder(self.here.admin)
         self.pack_losses = find_pack_losses(self.here.admin, False)
 
     def current_name(self, name: str, identity: Identity) -> str | None:
         """Returns the account that receives the mail of this one, or None if there is none."""
-        for candidate in name, *self.names_by_creation[identity.created]:
-            found = find_identity(self.here.admin, candidate)
-            if found is not None and found.has_same_user(identity):
-                return candidate
+        if found := self.users.name_of(name, identity):
+            return found
         return name if self.options.by_name and find_identity(self.here.admin, name) else None
 
     def heal(self, there: Server, name: str, now: Session, present: Present,
