@@ -280,7 +280,7 @@ static int write_marks(const struct data_copy *c)
 	return rc;
 }
 
-/* Unless the log is kept since the copy that was taken last, it is from now on, for the next one. */
+/* Unless the log is kept since the last copy that was taken, it is from now on. */
 static void renew_hold(struct data_copy *c)
 {
 	struct log_hold *h = log_hold_of(c->db->log);

@@ -3,7 +3,7 @@
  * Releases before 0.15.0 have stored any number of such chunks, so one scan reads all bodies in
  * state/. Later, only repairs, bodies that fit into a log entry and a cluster that is not finalized
  * put them there. Each of those puts also writes a *mark*, so that no further scan is needed. Both
- * kinds of rows follow the places in KV_PLACES, beyond the keys that the check of any release reads:
+ * kinds of rows follow the places in KV_PLACES, beyond the keys that any release checks:
  *
  *	ff (8 times) 01 KEY   a mark; its value is empty
  *	ff (8 times) fc       the key at which the scan continues, or ff ff after its end
