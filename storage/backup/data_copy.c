@@ -261,7 +261,8 @@ static bool was_dropped(const struct data_copy *c, partition_id p)
 	       !log_pos_reaches(applied, c->at[p.v]);
 }
 
-/* Follows the checkpoint, so that no mark promises more than its rows have. */
+/* Follows the checkpoint, so that no mark promises more than its rows have. A dropped partition
+ * needs a mark too, because the checkpoint may still have its rows. */
 static int write_marks(const struct data_copy *c)
 {
 	char path[PATH_MAX_BYTES + 32];
@@ -270,8 +271,8 @@ static int write_marks(const struct data_copy *c)
 	(void)snprintf(path, sizeof(path), "%s/marks", c->made);
 	int rc = marks_open(path, c->db->identity.partitions, &marks);
 	for (partition_id p = { 0 }; rc == OK && p.v < c->db->identity.partitions; p.v++)
-		if (c->at[p.v].seq.v > 0 && !was_dropped(c, p))
-			marks_set(marks, p, c->at[p.v]);
+		if (c->at[p.v].seq.v > 0)
+			marks_set(marks, p, was_dropped(c, p) ? (struct log_pos){ 0 } : c->at[p.v]);
 	if (rc == OK)
 		rc = marks_write(marks);
 	if (rc == OK)

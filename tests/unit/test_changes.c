@@ -216,6 +216,7 @@ START_TEST(a_copy_promises_nothing_for_a_partition_that_is_being_dropped)
 	ck_assert_int_eq(generation_install(db->state_kv, empty, (struct log_pos){ 0 }), OK);
 	snprintf(path, sizeof(path), "%s/marks", make_copy(copy).path);
 	ck_assert_int_eq(marks_open_read_only(path, PARTITIONS, &marks), OK);
+	ck_assert(marks_has(marks, (partition_id){ 1 })); /* or its rows would count as damaged */
 	ck_assert_uint_eq(marks_get(marks, (partition_id){ 1 }).seq.v, 0);
 	ck_assert_uint_eq(marks_get(marks, (partition_id){ 2 }).seq.v, ENTRIES);
 	marks_close(&marks);
