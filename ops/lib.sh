@@ -147,6 +147,16 @@ apt_candidate() {
 		awk '$1 == "Candidate:" && $2 != "(none)" { print $2 }'
 }
 
+listed_mirror() {
+	# shellcheck disable=SC2016 # apt expands it
+	apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p
+}
+# debian_mirror: prints the URL from which apt installs Debian's packages.
+debian_mirror() {
+	[ -n "$(listed_mirror)" ] || apt_get update >&2
+	listed_mirror | grep . || die "apt has no Debian mirror on this machine"
+}
+
 # install_packages KIND...: install what is missing; quick if nothing is.
 install_packages() {
 	local missing=() p

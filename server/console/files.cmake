@@ -1,5 +1,5 @@
 # files.cmake: embeds the console's pages and Debian's Chart.js in tidemarkd (files.c).
-find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQUIRED)
+find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_CMAKE_FIND_ROOT_PATH REQUIRED)
 file(GLOB CONSOLE_PAGES CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/pages/*)
 set(CONSOLE_FILES ${CMAKE_BINARY_DIR}/gen/console_files.inc)
 add_custom_command(OUTPUT ${CONSOLE_FILES} VERBATIM
