@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* The other server may call him in another way ("joe" is joe@example.org). A token is for whom it
- * says, and for nobody else; and whom a master user is called is what makes him one. */
+/* The other server may rename the user ("joe" is joe@example.org). It may not rename a master user,
+ * whose name grants that role, or a user who has given a name with a token. */
 static bool take_called(struct auth_attempt *t, const char *called)
 {
 	struct buf name = { 0 };
@@ -215,7 +215,7 @@ void attempt_ask(struct auth_attempt *t)
 }
 
 /* Another server takes its time for a wrong password. So does an account that is here, or time
- * would tell which are: it is asked about a password that nobody has. */
+ * would tell which are: it is asked about a random password. */
 void attempt_refuse(struct auth_attempt *t)
 {
 	const struct users *u = t->auth->users;

@@ -16,7 +16,7 @@ int64_t account_entry_time(const Tm__MetadataList *all, const char *name);
 /* One more change of `set`; both are copied. An empty value removes the entry. */
 void account_entry_set(struct arena *a, Tm__SetMetadata *set, const char *name, struct span value);
 /* Lets a SetMetadata op change entries that its asker may not set directly. The leader still checks
- * the asker's credentials, or a request under way could undo the securing of the account. Before
+ * the asker's credentials, or a request in flight could undo the securing of the account. Before
  * FEATURE_PAUSES, that is impossible, and the op loses its asker. */
 void account_entry_by_server(const struct front *f, Tm__Op *op);
 

@@ -249,7 +249,7 @@ static int read_applied(struct data_copy *c)
 	return rc;
 }
 
-/* A partition can be dropped while the flusher is held, and its rows then begin anew. */
+/* A partition can be dropped while the flusher is held, which leaves it without rows. */
 static bool was_dropped(const struct data_copy *c, partition_id p)
 {
 	struct generation_pointer pointer;

@@ -211,7 +211,7 @@ class Share:
                       for name in names if re.fullmatch(r"\d{8}T\d{6}Z\.json", name))
 
     def is_whole(self, at: int) -> bool:
-        """Returns True unless the run lacks a file for which the previous run could stand in. A new
+        """Returns True unless the run lacks a file that the previous run could make up for. A new
         landing file has only new messages, but a new compressed file has older ones."""
         with suppress(Trouble):
             absent = [name for name, content in self.run(at).files.items()
