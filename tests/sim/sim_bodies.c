@@ -418,7 +418,7 @@ static void put_back_old_state(void)
 	check_all(NULL, sim.present);
 }
 
-/* It knows the ledger, but not the index. */
+/* It knows the ledger, but not the index. Like every release, it stores small chunks in rows. */
 static void run_older_program(void)
 {
 	uint8_t ledger[sizeof(uint64_t)], value[BULK_PLACE_BYTES];
@@ -435,7 +435,9 @@ static void run_older_program(void)
 		present ^= UINT64_C(1) << i;
 		kv_batch_delete(batch, KV_BODY, key_of(i, &k));
 		kv_batch_delete(batch, KV_PLACES, key_of(i, &k));
-		if (!has(present, i))
+		if (has(present, i) && !is_large(i))
+			kv_batch_put(batch, KV_BODY, key_of(i, &k), chunk_of(i));
+		if (!has(present, i) || !is_large(i))
 			continue;
 		struct bulk_place place = bulk_add(sim.bulk, chunk_of(i), bulk_sum(chunk_of(i)));
 
