@@ -192,7 +192,7 @@ bool journal_file_is_reusable(const struct journal_file *f)
 {
 	struct stat st;
 
-	return fstat(f->fd, &st) == 0 && st.st_nlink == 1;
+	return !f->may_be_damaged && fstat(f->fd, &st) == 0 && st.st_nlink == 1;
 }
 
 void journal_file_close(struct journal_file *f, const char *dir)

@@ -33,6 +33,7 @@ struct journal_file {
 	uint32_t oldest;
 	uint32_t end;  /* behind the last row; JOURNAL_HEADER_BYTES at first */
 	uint64_t size; /* the file's */
+	bool may_be_damaged;
 };
 
 /* Returns the number of the segment that begins with this header, or 0 if the header is invalid. */
@@ -57,7 +58,8 @@ struct journal_page {
 /* Begin a segment in a file: write and sync the header that stands in *f. What the file has beyond
  * `size_max` is given back. */
 int journal_file_begin(struct journal_file *f, uint64_t size_max, struct journal_page *page);
-/* Returns false if the file has another hard link (aside.h), or was removed from outside. */
+/* Returns false if the file may be damaged, has another hard link (aside.h), or was removed from
+ * outside. */
 bool journal_file_is_reusable(const struct journal_file *f);
 /* Close it and, with `dir`, remove it. */
 void journal_file_close(struct journal_file *f, const char *dir);

@@ -89,45 +89,77 @@ static uint32_t oldest_needed(const struct kv_journal *k, uint32_t otherwise)
 	return otherwise;
 }
 
-static bool is_next_spare_unusable(const struct kv_journal *k)
+/* Call this only when a new header has made all spare files unnecessary. */
+static void keep_reusable_spares(struct kv_journal *k)
 {
-	return k->spare_count > 0 && !journal_file_is_reusable(&k->spare[k->spare_count - 1]);
+	size_t most = k->frugal || k->erasing ? 0 : SPARE_FILES, kept = 0;
+
+	for (size_t i = 0; i < k->spare_count; i++)
+		if (kept < most && journal_file_is_reusable(&k->spare[i]))
+			k->spare[kept++] = k->spare[i];
+		else
+			journal_file_close(&k->spare[i], k->dir);
+	k->spare_count = kept;
+}
+
+/* Frees the space of the files that the newest header does not need. */
+static void delete_outdated_spares(struct kv_journal *k)
+{
+	uint32_t oldest = k->count > 0 ? k->segments[k->count - 1].file.oldest : 0;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < k->spare_count; i++)
+		if (k->spare[i].number >= oldest)
+			k->spare[kept++] = k->spare[i];
+		else
+			journal_file_close(&k->spare[i], k->dir);
+	k->spare_count = kept;
+}
+
+static int begin_file(struct kv_journal *k, struct journal_file *f)
+{
+	const uint32_t number = ++k->newest;
+	const bool reuses = k->spare_count > 0 && !k->erasing &&
+			    journal_file_is_reusable(&k->spare[k->spare_count - 1]);
+	int rc = reuses ? OK : journal_file_make(k->dir, number, f);
+
+	if (rc < 0)
+		return rc;
+	if (reuses)
+		*f = k->spare[--k->spare_count];
+	f->number = number;
+	f->oldest = oldest_needed(k, number);
+	f->previous = k->count > 0 ? k->segments[k->count - 1].file.number : 0;
+	f->previous_end = k->count > 0 ? k->segments[k->count - 1].file.end : 0;
+	f->end = JOURNAL_HEADER_BYTES;
+	/* If this fails, a start may find it, and what stood behind previous_end would be lost. */
+	k->begun = false;
+	rc = journal_file_begin(f, k->segment_bytes, &k->page);
+	if (rc < 0 && reuses)
+		journal_spare_add(k, f);
+	else if (rc < 0) /* the next attempt makes another */
+		journal_file_close(f, k->dir);
+	return rc;
 }
 
 int journal_segment_begin(struct kv_journal *k)
 {
 	struct journal_file f;
-	int rc = OK;
 
 	journal_set_aside(k);
-	uint32_t number = ++k->newest;
-	if (k->spare_count > 0 && !k->erasing && !is_next_spare_unusable(k))
-		f = k->spare[--k->spare_count];
-	else
-		rc = journal_file_make(k->dir, number, &f);
+	int rc = begin_file(k, &f);
+
+	if (rc == ERR_NO_SPACE)
+		delete_outdated_spares(k);
 	if (rc < 0)
 		return rc;
-	f.number = number;
-	f.oldest = oldest_needed(k, number);
-	f.previous = k->count > 0 ? k->segments[k->count - 1].file.number : 0;
-	f.previous_end = k->count > 0 ? k->segments[k->count - 1].file.end : 0;
-	f.end = JOURNAL_HEADER_BYTES;
-	/* If this fails, a start may find it, and what stood behind previous_end would be lost. */
-	k->begun = false;
-	rc = journal_file_begin(&f, k->segment_bytes, &k->page);
-	if (rc < 0) {
-		journal_spare_add(k, &f);
-		return rc;
-	}
 	CRASH_POINT("log.segment");
 	pthread_mutex_lock(&k->lock);
 	journal_segment_add(k, &f);
 	pthread_mutex_unlock(&k->lock);
 	k->begun = true;
 	k->stamp = 0;
-	while (k->spare_count > (k->frugal || k->erasing ? 0 : SPARE_FILES) ||
-	       is_next_spare_unusable(k))
-		journal_file_close(&k->spare[--k->spare_count], k->dir);
+	keep_reusable_spares(k);
 	return OK;
 }
 

@@ -150,6 +150,9 @@ int journal_renew(struct kv *kv, uint32_t last)
 
 	if (rc < 0 || k->count == 0)
 		return rc;
+	/* A start reads the whole of the newest file, so a reused one must have no bad sectors. */
+	for (size_t i = 0; i < k->count && k->segments[i].file.number <= last; i++)
+		k->segments[i].file.may_be_damaged = true;
 	journal_set_aside(k);
 	const struct segment *oldest = &k->segments[0], *newest = &k->segments[k->count - 1];
 	const bool is_last_step = oldest->file.number > last;

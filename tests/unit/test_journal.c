@@ -40,6 +40,28 @@ int fsync(int fd)
 	return refuses_names ? -1 : 0;
 }
 
+static unsigned files_in(const char *dir)
+{
+	DIR *d = opendir(dir);
+	unsigned n = 0;
+
+	ck_assert_ptr_nonnull(d);
+	for (struct dirent *e; (e = readdir(d)) != NULL;)
+		n += strstr(e->d_name, ".log") != NULL;
+	closedir(d);
+	return n;
+}
+
+static const char *full_dir; /* NULL: the disk has space */
+static unsigned files_that_fit;
+
+int fdatasync(int fd)
+{
+	(void)fd;
+	errno = ENOSPC;
+	return full_dir != NULL && files_in(full_dir) > files_that_fit ? -1 : 0;
+}
+
 /* ---- a journal and what must be in it ---- */
 
 struct model {
@@ -225,18 +247,6 @@ static void check_after_a_start(struct journal *j)
 	check_all(j);
 }
 
-static unsigned files_in(const char *dir)
-{
-	DIR *d = opendir(dir);
-	unsigned n = 0;
-
-	ck_assert_ptr_nonnull(d);
-	for (struct dirent *e; (e = readdir(d)) != NULL;)
-		n += strstr(e->d_name, ".log") != NULL;
-	closedir(d);
-	return n;
-}
-
 START_TEST(everything_is_there_after_each_start)
 {
 	struct journal *j = journal_make("everything_is_there_after_each_start");
@@ -360,6 +370,48 @@ START_TEST(a_full_disk_is_not_filled_with_empty_files)
 	refuses_names = false;
 	ck_assert_uint_eq(files_in(j->dir.path), 0);
 	ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+	check_all(j);
+	journal_free(j);
+}
+END_TEST
+
+/* An erasure reuses no file, so the log can only continue in the space of the spare ones. */
+START_TEST(an_erasure_on_a_full_disk_deletes_the_spare_files)
+{
+	struct journal *j = journal_make("an_erasure_on_a_full_disk_deletes_the_spare_files");
+	const bool has_spares = _i == 1;
+	struct kv_erasure e = { 0 };
+
+	do {
+		kv_batch_clear(j->batch);
+		put_entries(j, 0);
+		ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+	} while (files_in(j->dir.path) < 4);
+	kv_batch_clear(j->batch);
+	if (has_spares) {
+		drop_between(j, 0, 0, j->model.last[0]);
+		j->model.first[0] = j->model.last[0];
+		ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+		journal_shut(j);
+		journal_open(j); /* The next header no longer names them. */
+	}
+	put_entries(j, 1);
+	ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+	kv_batch_clear(j->batch);
+
+	full_dir = j->dir.path;
+	files_that_fit = files_in(full_dir);
+	ck_assert_int_eq(kv_erase(j->kv, &e), ERR_NO_SPACE);
+	put_entries(j, 2);
+	for (int i = 0; !has_spares && i < 10; i++)
+		ck_assert_int_eq(kv_write(j->kv, j->batch, true), ERR_NO_SPACE);
+	ck_assert_uint_le(files_in(full_dir), files_that_fit);
+	if (!has_spares)
+		full_dir = NULL;
+	ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+	full_dir = NULL;
+	journal_shut(j);
+	journal_open(j);
 	check_all(j);
 	journal_free(j);
 }
@@ -744,6 +796,7 @@ int main(void)
 	tcase_add_test(t, files_go_when_room_is_short);
 	tcase_add_test(t, partitions_that_rest_keep_no_files);
 	tcase_add_test(t, a_full_disk_is_not_filled_with_empty_files);
+	tcase_add_loop_test(t, an_erasure_on_a_full_disk_deletes_the_spare_files, 0, 2);
 	tcase_add_test(t, who_reads_sees_one_moment);
 	tcase_add_test(t, others_read_while_one_writes);
 	tcase_add_test(t, a_batch_is_there_whole_or_not);

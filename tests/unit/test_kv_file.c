@@ -120,6 +120,9 @@ START_TEST(log_segments_and_their_renewal)
 		(void)kv_tidy(kv, _i == 1); /* as on a nearly full disk */
 	}
 	ck_assert_int_eq(rc, OK);
+	g_autofree char *damaged = g_build_filename(dir, files->name, NULL);
+
+	ck_assert_int_lt(access(damaged, F_OK), 0); /* A start would read its bad sectors. */
 	kv_close(&kv);
 	ck_assert_int_eq(kv_journal_open(&o, &kv, &why), OK);
 	ck_assert_int_eq(kv_get(kv, NULL, KV_LOG, span_str("key00000019"), &value), OK);
