@@ -74,7 +74,7 @@ static int put_chunk(struct indexer *x, struct indexed_mailbox m, struct sort_sl
 
 int indexer_sort(struct indexer *x, struct indexed_mailbox m)
 {
-	uint32_t generation = store_pgen(x->store, m.partition).generation, upto = 0;
+	uint32_t upto = 0;
 	struct sort_slice slice;
 	int rc = OK;
 
@@ -86,7 +86,7 @@ int indexer_sort(struct indexer *x, struct indexed_mailbox m)
 				rc = sort_slice_read_shapes(&slice, x->store, m.partition);
 				indexer_give_way(x);
 			} while (rc > 0);
-		if (store_pgen(x->o.store, m.partition).generation != generation ||
+		if (indexer_rows_are_replaced(x, m.partition) ||
 		    text_index_is_importing(x->o.index, m.partition))
 			rc = ERR_NOT_FOUND; /* IX3, IX5 */
 		/* SORT reads these messages itself until the lost one is healed or expunged. */

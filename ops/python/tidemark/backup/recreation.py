@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cached_property
 
 from tidemark import admin, imap
 from tidemark.admin import Json, path_part
@@ -28,7 +29,11 @@ class Recreation:
         self.names: list[str] = []            # of the accounts that get their mail
         self.omissions: list[str] = []
         self.current: dict[str, str | None] = {}  # the results of name_now(), by key
-        self.users = UserFinder(self.admin)
+
+    @cached_property
+    def users(self) -> UserFinder:
+        """It lists all accounts, so it is made only if one is missing."""
+        return UserFinder(self.admin)
 
     def omit(self, what: str, why: str) -> None:
         self.omissions.append("%s: %s" % (what, why))
