@@ -24,7 +24,7 @@ static const struct operation operations[] = {
 	  .answer =
 		  "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
 		  "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
-		  "forwarding*:Forwarding paused:[string] "
+		  "forwarding*:Forwarding paused:[string] scope:string "
 		  "second_factor:SecondFactor password*:boolean password_set*:time? "
 		  "password_set_by*:string? password_last_used*:time? app_passwords*:[AppPassword]",
 	  .faults = "503" },

@@ -23,6 +23,7 @@ static json_t *own_account_json(const struct request *r, json_t *account)
 					    "password_set_by",
 					    "password_last_used",
 					    "paused",
+					    "scope",
 					    "forwarding" };
 	json_t *j = json_object(), *folder;
 	size_t at;

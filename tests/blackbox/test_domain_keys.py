@@ -231,6 +231,18 @@ def test_unusable_dkim_keys_are_refused(s, domain):
                                {"selector": selector, "key": key})[0] == 400, selector
 
 
+def test_a_key_that_no_mta_gets_causes_a_warning():
+    s = serve_mta(extra="about: {hostname: mx.hoster.example}\n")
+    try:
+        add_domain(s.start().admin, "a.example")
+        s.admin.checked("POST", "/domains/a.example/dkim/import",
+                        {"selector": "one", "key": dkim_key()[0]})
+        assert s.admin.checked("GET", "/domains/a.example/dns")["warning"] == (
+            "no mail is signed; the operator must set mta.keys")
+    finally:
+        s.remove()
+
+
 def test_certbot_uploads(s, domain, tmp_path):
     (tmp_path / "systemctl").write_text("#!/bin/sh\n")
     (tmp_path / "systemctl").chmod(0o755)

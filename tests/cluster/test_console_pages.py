@@ -657,7 +657,6 @@ def test_a_user_manages_their_account(cluster, browser):
 
 
 @slow
-@slow
 def test_scopes_are_set_in_the_console(site, browser):
     user, operator = site.user(), site.user()
     operator.put("/role", {"role": "operator"})
@@ -735,6 +734,83 @@ def test_a_user_and_support_share_the_account_pages(site, browser):
     assert site.deliver(user) == 250 and user.used() == 2
     reply, = site.relay.take()
     assert b"Off sick" in reply.data
+
+
+def open_site_as(browser, site, role=None):
+    user = site.user()
+    if role:
+        user.put("/role", {"role": role})
+    browser.open("http://%s:%d/" % site.address("console"))
+    sign_in(browser, user.name, "pw")
+    browser.see("Sign out")
+    return user
+
+
+@pytest.mark.ci
+def test_a_canceled_request_still_shows_its_password(site, browser):
+    """The review has the fields of 0.14.0, as during an upgrade."""
+    user = site.user()
+    user.share_inbox(open_site_as(browser, site, "support"), "lr")
+    browser.run("""() => {
+      const real = fetch;
+      const held = new Promise(resolve => { window.release = resolve; });
+      window.fetch = async (url, options) => {
+        const response = await real(url, options);
+        if (url.endsWith('/secure')) await held;
+        if (!url.endsWith('/review')) return response;
+        const { paused, signatures, shares, ...rest } = await response.json();
+        return Response.json({ ...rest, shares: shares.map(({ paused_folders, ...s }) => s) });
+      };
+    }""")
+    browser.go(page_of(user.name))
+    browser.click("Secure this account")
+    browser.click("Secure account")
+    browser.press("Escape")
+    browser.until("() => !document.querySelector('dialog')")
+    browser.run("() => release()")
+    password, = secrets(browser)
+    with imapc.Client(*site.address("imap")) as client:
+        client.login(user.name, password)
+    browser.see("Shared with")
+
+
+@pytest.mark.ci
+def test_editing_an_alias_keeps_its_deleted_targets(site, browser):
+    kept, deleted = site.user(), site.user()
+    page = "/aliases/team@example.org"
+    site.admin.checked("POST", "/aliases", {"name": "team@example.org",
+                                            "targets": [kept.name, deleted.name]})
+    site.admin.delete(deleted.name)
+    open_site_as(browser, site, "operator")
+    browser.go("#/aliases")
+    browser.see(deleted.name, "Deleted")
+    submit(browser, "Edit team@example.org", {}, "Save")
+    assert site.admin.checked("GET", page)["deleted_targets"] == [deleted.name]
+    browser.click("Edit team@example.org")
+    browser.click("Keep the deleted accounts")
+    browser.click("Save")
+    wait_until(lambda: site.admin.checked("GET", page)["deleted_targets"] == [])
+
+
+@pytest.mark.ci
+@pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
+def test_the_pages_show_what_cannot_send(site, browser):
+    user = site.user()
+    user.put("/forwarding", {"to": ["far@outside.example"]})
+    user.put("/vacation", {"isEnabled": True, "textBody": "Away"})
+    user.put("/access", {"blocked": "Call us", "pause_forwarding": True})
+    open_site_as(browser, site, "operator")
+    for tab in "/forwarding", "/vacation":
+        browser.go(page_of(user.name, tab))
+        browser.settle()
+        browser.see("Paused while the account is blocked")
+        assert "Paused" in browser.texts("section .badge")
+    user.put("/access", {"blocked": None, "scope": "no-send"})
+    browser.click("Sign out")
+    sign_in(browser, user.name, "pw")
+    browser.click("Forwarding")
+    browser.see("may not send mail")
+    assert browser.has("Stop forwarding") and not browser.has("Save")
 
 
 @slow

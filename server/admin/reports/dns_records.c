@@ -189,8 +189,9 @@ static json_t *warning_of(const struct config *c, const char *const *mx_hosts, b
 		return json_sprintf("SPF fails with %zu MTAs; the operator must set "
 				    "sending.spf-name and sending.spf-networks",
 				    count);
-	if (!has_dkim && c->mta.keys == NULL)
-		return json_string("there is no DKIM record; the operator must set mta.keys");
+	if (c->mta.keys == NULL)
+		return json_sprintf("%s; the operator must set mta.keys",
+				    has_dkim ? "no mail is signed" : "there is no DKIM record");
 	return json_null();
 }
 

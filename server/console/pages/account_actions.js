@@ -1,7 +1,7 @@
 // account_actions.js: the dialogs with which an administrator changes an account. Each function
 // takes the result of GET /accounts/NAME.
 import { addressField, revealLogin } from './accounts.js';
-import { ROLES, SCOPES, accountLink, may, path, post, put, remove, session } from './api.js';
+import { ROLES, SCOPES, accountLink, isSignedInAs, may, path, post, put, remove } from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, domainOf, parseCount, size } from './format.js';
 import { ask, assignedPasswordField, confirm, countField, field, sizeField } from './forms.js';
@@ -15,7 +15,7 @@ const NEEDED_TO_CHANGE = { operator: 'operate', support: 'operate', 'domain-admi
 export const mayChange = account => may(NEEDED_TO_CHANGE[account.role] ?? 'help');
 
 export async function setPassword(account) {
-  if (session.account && account.name === session.name) {
+  if (isSignedInAs(account.name)) {
     location.hash = '#/me/password';
     return;
   }

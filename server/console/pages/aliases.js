@@ -34,9 +34,21 @@ const create = async (domain, targets) =>
 const edit = alias =>
   changed(
     ask(['Edit ', h('bdi', alias.name)], {
-      content: [targetsField(alias.targets)],
+      content: [
+        targetsField(alias.targets),
+        alias.deleted_targets.length > 0 &&
+          field('keepsDeleted', 'Keep the deleted accounts', {
+            type: 'checkbox',
+            value: true,
+            hint: sentence`After a restore, mail is delivered to ${alias.deleted_targets} again.`,
+          }),
+      ],
       submitLabel: 'Save',
-      submit: body => put(path`aliases/${alias.name}`, body),
+      submit: ({ targets, keepsDeleted }) =>
+        put(path`aliases/${alias.name}`, {
+          targets,
+          ...(keepsDeleted && { deleted_targets: alias.deleted_targets }),
+        }),
     }),
     'The alias was saved.',
   );
@@ -84,9 +96,9 @@ export function accountAliasesCard({ name }) {
 }
 
 export async function aliasesPage(page) {
-  const target = (alias, name) => [
-    h('bdi', name),
-    alias.deleted_targets?.includes(name) && badge('Deleted', 'warn'),
+  const targets = alias => [
+    ...alias.targets.map(name => h('bdi', name)),
+    ...alias.deleted_targets.map(name => [h('bdi', name), ' ', badge('Deleted', 'warn')]),
   ];
   return [
     heading('Aliases', {
@@ -102,15 +114,7 @@ export async function aliasesPage(page) {
       ],
       fields: [
         ['Alias', alias => h('strong', alias.name)],
-        [
-          'Delivers to',
-          alias =>
-            joined(
-              alias.targets.map(name => target(alias, name)),
-              ', ',
-            ),
-          'wide',
-        ],
+        ['Delivers to', alias => joined(targets(alias), ', '), 'wide'],
         buttonsField(),
       ],
     }),

@@ -1,4 +1,5 @@
 // api.js: requests to the admin API, and the session of the user who is signed in.
+import { capitalized } from './format.js';
 
 const TIMEOUT_MILLISECONDS = 60000;
 // The roles that have each permission. The server enforces them; the pages only omit controls.
@@ -29,6 +30,7 @@ export let session = null;
 export const events = new EventTarget();
 
 export const may = permission => PERMISSIONS[permission].includes(session?.role);
+export const isSignedInAs = name => session.account && session.name === name;
 export const isCustomer = () => ['user', 'domain-admin'].includes(session?.role);
 
 // `notice` explains on the sign-in page why the session has ended.
@@ -63,8 +65,7 @@ export function query(parameters) {
 export const accountLink = (name, tab = '') => `#/accounts/${encodeURIComponent(name)}${tab}`;
 export const domainLink = name => `#/domains/${encodeURIComponent(name)}`;
 
-const asSentence = text =>
-  text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.');
+const asSentence = text => capitalized(text) + (/[.?!]$/.test(text) ? '' : '.');
 
 // An account with a role gets the refusals of a token with the same rights.
 function reworded(reason) {

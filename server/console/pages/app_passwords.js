@@ -1,5 +1,5 @@
 // app_passwords.js: the application passwords of an account, for its user and for administrators.
-import { SCOPES, item, may, post, remove, session } from './api.js';
+import { SCOPES, isSignedInAs, item, may, post, remove, session } from './api.js';
 import { sentence } from './dom.js';
 import { time } from './format.js';
 import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
@@ -21,7 +21,7 @@ async function create({ base, name }) {
         parse: scope => (scope === 'all' ? undefined : scope), // Older nodes refuse the key.
         hint: 'A printer only needs to send, and a backup tool does not need to.',
       }),
-      session.account && session.name === name && ownPasswordField(),
+      isSignedInAs(name) && ownPasswordField(),
     ],
     submitLabel: 'Create',
     submit: async values => {

@@ -25,14 +25,17 @@ const activate = (base, key) =>
       submitLabel: 'Activate key',
       submit: () => post(`${base}/activate`),
     }),
-    'Mail is now signed with the new key.',
+    'The new key is now the active one.',
   );
 
 const importKey = base =>
   changed(
     ask('Import a DKIM key', {
       content: [
-        h('p', 'The key signs immediately, so its DNS record must be published already.'),
+        h(
+          'p',
+          'The key signs immediately, so its DNS record must be published already. The private key that signs now is deleted permanently.',
+        ),
         field('selector', 'Selector', {
           required: true,
           hint: 'The part of the record\'s name before "._domainkey".',
@@ -40,9 +43,10 @@ const importKey = base =>
         pemField('key', 'Private key', "OpenDKIM's SELECTOR.private"),
       ],
       submitLabel: 'Import',
+      isDangerous: true,
       submit: body => post(`${base}/import`, body),
     }),
-    'Mail is now signed with the imported key.',
+    'The imported key is now the active one.',
   );
 
 function dkimCard(base) {

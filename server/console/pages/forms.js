@@ -2,7 +2,7 @@
 // buttons, keeps what the user typed, and cannot be submitted twice.
 import { fill, h } from './dom.js';
 import { exactSize, parseCount, parseSize } from './format.js';
-import { actions, button, copyable, notice } from './widgets.js';
+import { actions, button, copyable, notice, toast } from './widgets.js';
 
 let fieldCount = 0;
 
@@ -160,17 +160,28 @@ function openDialog(title, contentOf) {
 
 // Shows a form in a dialog. Resolves to the values after submit() has succeeded, or to undefined
 // if the user cancels. Without fields the focus is on Cancel, so that Enter destroys nothing.
-export function ask(title, options) {
-  return openDialog(title, close =>
+// A request cannot be canceled once it is sent, so its outcome is still reported.
+export async function ask(title, options) {
+  let pending;
+  const send = async values => {
+    await options.submit(values);
+    return values;
+  };
+  const submitted = await openDialog(title, close =>
     form({
       ...options,
       secondary: button('Cancel', () => close()),
       submit: async values => {
-        await options.submit(values);
-        close(values);
+        pending = send(values);
+        try {
+          close(await pending);
+        } finally {
+          pending = undefined;
+        }
       },
     }),
   );
+  return submitted ?? pending?.catch(error => void toast(error.message, 'bad'));
 }
 
 // Asks before a destructive action. `consequence` names what will be lost. With `typed`, the user

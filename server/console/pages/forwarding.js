@@ -5,9 +5,10 @@ import { h, sentence } from './dom.js';
 import { parseList, time } from './format.js';
 import { confirm, field, form } from './forms.js';
 import { changed } from './router.js';
+import { isPaused } from './security.js';
 import { badge, button, card, facts, notice } from './widgets.js';
 
-const forwardingForm = ({ base, forwarding }) =>
+const forwardingForm = ({ base, forwarding, pause_forwarding: isHeld }) =>
   form({
     content: [
       field('to', 'Forward to', {
@@ -29,7 +30,9 @@ const forwardingForm = ({ base, forwarding }) =>
     submit: body =>
       changed(
         put(`${base}/forwarding`, body).then(() => true),
-        body.to.length > 0 ? 'New messages are now forwarded.' : 'Forwarding is off.',
+        body.to.length === 0
+          ? 'Forwarding is off.'
+          : `New messages are ${isHeld ? 'forwarded after the block ends' : 'now forwarded'}.`,
       ),
   });
 
@@ -70,10 +73,15 @@ export function forwardingSection(account) {
   const { to, keep_copy: keepsCopy, available } = account.forwarding;
   const isOn = to.length > 0;
   const mayStop = account.mayChange && !session.app_password;
-  const maySet = mayStop && (account.isOwn || may('manage'));
+  const maySet = mayStop && (account.isOwn ? account.scope !== 'no-send' : may('manage'));
   const restriction = session.app_password
     ? 'You signed in with an application password. Sign in with your main password to make changes here.'
-    : 'Your role cannot set up forwarding for this account.';
+    : account.isOwn
+      ? 'This account may not send mail, so you cannot set up forwarding.'
+      : 'Your role cannot set up forwarding for this account.';
+  const state = isPaused(account, 'forwarding')
+    ? badge('Paused', 'warn')
+    : badge('On', available ? 'good' : 'warn');
   return [
     problemNotice(account),
     available && !maySet && notice('info', '', restriction),
@@ -82,7 +90,7 @@ export function forwardingSection(account) {
       {
         about: 'Messages that a filter deletes, or moves to Junk or Trash, are not forwarded.',
         buttons: [
-          isOn ? badge('On', available ? 'good' : 'warn') : badge('Off'),
+          isOn ? state : badge('Off'),
           isOn && mayStop && button('Stop forwarding', () => stop(account)),
         ],
       },
@@ -98,10 +106,9 @@ export function forwardingSection(account) {
 }
 
 // A forgotten forward, or that of an intruder, is a common reason for missing mail.
-export const forwardingNotice = ({ name, isOwn, forwarding, paused, pause_forwarding: isHeld }) =>
+export const forwardingNotice = ({ name, isOwn, forwarding, ...account }) =>
   forwarding.to.length > 0 &&
-  !isHeld &&
-  !paused?.includes('forwarding') &&
+  !isPaused(account, 'forwarding') &&
   forwarding.available &&
   notice(
     'info',

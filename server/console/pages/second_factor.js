@@ -1,5 +1,5 @@
 // second_factor.js: users manage their second factor, and the operator removes a lost one.
-import { get, may, post, put, remove, session, setSession } from './api.js';
+import { get, isSignedInAs, may, post, put, remove, session, setSession } from './api.js';
 import { h, sentence } from './dom.js';
 import { time } from './format.js';
 import { ask, codeField, confirm, ownPasswordField, reveal } from './forms.js';
@@ -122,7 +122,7 @@ const removeLost = account =>
 
 function buttonsFor(account) {
   const removal = action => button('Remove second factor', action, 'destructive');
-  const isSelf = account.isOwn || (session.account && account.name === session.name);
+  const isSelf = account.isOwn || isSignedInAs(account.name);
   if (!account.second_factor)
     return isSelf && !session.app_password && button('Set up second factor', enroll);
   if (isSelf) return [button('New recovery codes', renewCodes), removal(removeOwn)];

@@ -1,5 +1,5 @@
 // security.js: "Secure this account", and the settings that an intruder may have left.
-import { accountLink, get, item, may, post, put, remove, session } from './api.js';
+import { accountLink, get, isSignedInAs, item, may, post, put, remove, session } from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
 import { ask, confirm, field, reveal } from './forms.js';
@@ -59,8 +59,9 @@ async function secure(account) {
     content: secureForm(account),
     submitLabel: 'Secure account',
     isDangerous: true,
-    submit: async values => {
-      result = await post(`${account.base}/secure`, values);
+    submit: async ({ remove_second_factor: removes, ...passwords }) => {
+      const body = { ...passwords, ...(removes && { remove_second_factor: true }) };
+      result = await post(`${account.base}/secure`, body);
     },
   });
   if (!result) return;
@@ -79,7 +80,7 @@ async function secure(account) {
 
 export function secureSection(account) {
   // Staff secure their own account as its owner, with its password.
-  const isOwn = session.account && account.name === session.name;
+  const isOwn = isSignedInAs(account.name);
   const target = isOwn ? { ...account, isOwn, base: 'me' } : account;
   return (
     account.mayChange &&
@@ -137,7 +138,7 @@ const filterPauseRow = base => [
   ),
 ];
 
-const shareRow = (base, { id, who, folders, paused_folders: paused, changed: changedAt }) => [
+const shareRow = (base, { id, who, folders, paused_folders: paused = [], changed: changedAt }) => [
   setting(sentence`Shared with ${who}`, changedAt, paused.length > 0),
   [
     folders.join(', '),
@@ -186,13 +187,13 @@ const retentionRow = (base, { folder, days, changed: changedAt }) => [
 // Returns [setting, details, buttons] for each finding.
 function findings(account, review) {
   const { base } = account;
-  const isPaused = name => review.paused.includes(name);
+  const isUnconfirmed = name => review.paused.includes(name);
   return [
     review.forwarding.length > 0 && [
-      setting('Forwarding', review.forwarding_changed, isPaused('forwarding')),
+      setting('Forwarding', review.forwarding_changed, isUnconfirmed('forwarding')),
       sentence`Forwards mail to ${review.forwarding}`,
       actions(
-        isPaused('forwarding') &&
+        isUnconfirmed('forwarding') &&
           confirmation('forwarding', 'New mail is forwarded again.', `${base}/pauses/forwarding`),
         removal('Stop', 'forwarding', 'New mail stays in this account.', () =>
           remove(`${base}/forwarding`),
@@ -200,12 +201,12 @@ function findings(account, review) {
       ),
     ],
     ...review.filters.map(filter => filterRow(base, filter)),
-    isPaused('filters') && filterPauseRow(base),
+    isUnconfirmed('filters') && filterPauseRow(base),
     review.vacation && [
-      setting('Vacation reply', review.vacation_changed, isPaused('vacation')),
+      setting('Vacation reply', review.vacation_changed, isUnconfirmed('vacation')),
       h('a', { href: linkTo(account, '/vacation') }, 'Turned on'),
       actions(
-        isPaused('vacation') &&
+        isUnconfirmed('vacation') &&
           confirmation('the vacation reply', 'It is sent again.', `${base}/pauses/vacation`),
         removal('Turn off', 'the vacation reply', 'Its text is kept.', () =>
           put(`${base}/vacation`, { isEnabled: false }),
@@ -227,7 +228,8 @@ function findings(account, review) {
 }
 
 async function reviewTable(account) {
-  const review = await get(`${account.base}/review`);
+  // During an upgrade, an older node may answer without these lists.
+  const review = { paused: [], signatures: [], ...(await get(`${account.base}/review`)) };
   const unread = review.unread.join(', ').replace('_', ' ');
   return [
     unread && notice('bad', 'This list is incomplete', h('p', `Could not read: ${unread}.`)),
@@ -244,17 +246,28 @@ async function reviewTable(account) {
   ];
 }
 
-export const pauseNotice = account =>
-  account.paused?.length > 0 &&
-  notice(
-    'warn',
-    `Paused until confirmed: ${account.paused.join(', ')}`,
-    h(
-      'p',
-      'Since the account was secured, these settings send no mail. ',
-      (account.isOwn || may('help')) && h('a', { href: linkTo(account, '/security') }, 'Review'),
+// `name` is 'forwarding' or 'vacation'.
+export const isPaused = (account, name) =>
+  account.pause_forwarding || account.paused?.includes(name);
+
+export const pauseNotice = account => [
+  account.pause_forwarding &&
+    notice(
+      'warn',
+      'Paused while the account is blocked',
+      h('p', 'Its forwarding, filters and vacation reply send no mail.'),
     ),
-  );
+  account.paused?.length > 0 &&
+    notice(
+      'warn',
+      `Paused until confirmed: ${account.paused.join(', ')}`,
+      h(
+        'p',
+        'Since the account was secured, these settings send no mail. Saving the forwarding or the vacation reply also confirms it. ',
+        (account.isOwn || may('help')) && h('a', { href: linkTo(account, '/security') }, 'Review'),
+      ),
+    ),
+];
 
 export const reviewSection = account =>
   card(

@@ -5,6 +5,7 @@ import { helpDesk } from './brand.js';
 import { h } from './dom.js';
 import { field, form } from './forms.js';
 import { changed } from './router.js';
+import { isPaused } from './security.js';
 import { badge, card, facts, notice } from './widgets.js';
 
 // Returns the local day, as YYYY-MM-DD, of a moment plus some milliseconds.
@@ -22,9 +23,10 @@ function momentOf(day, days) {
   return at.toISOString().replace('.000', '');
 }
 
-function stateOf({ isEnabled, fromDate, toDate }) {
+function stateOf(account, { isEnabled, fromDate, toDate }) {
   if (!isEnabled) return badge('Off');
   if (Date.parse(toDate) <= Date.now()) return badge('Ended');
+  if (isPaused(account, 'vacation')) return badge('Paused', 'warn');
   return Date.parse(fromDate) > Date.now() ? badge('Scheduled', 'info') : badge('On', 'good');
 }
 
@@ -98,7 +100,7 @@ export async function vacationSection(account) {
       ),
     card(
       'Automatic reply',
-      { about: 'Each sender gets it at most once a week.', buttons: stateOf(vacation) },
+      { about: 'Each sender gets it at most once a week.', buttons: stateOf(account, vacation) },
       account.mayChange
         ? vacationForm(account, vacation)
         : facts([
