@@ -70,6 +70,8 @@ static int refuse_older_releases(void *sweeper)
 	struct buf why = { 0 };
 	int rc = identity_refuse_older(s->o.dir, FEATURE_COMPRESSED_BODIES, &why);
 
+	if (rc < 0 && rc != ERR_NO_SPACE)
+		log_error("cannot record the protocol version", LOG_SPAN("why", buf_span(&why)));
 	buf_free(&why);
 	return rc == OK || rc == ERR_NO_SPACE ? rc : ERR_IO;
 }
