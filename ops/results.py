@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""results.py FILE.xml NOTES: counts a JUnit file of ctest or pytest: prints "PASSED FAILED SKIPPED".
+"""results.py FILE.xml NOTES [STATUS]: counts a JUnit file, and prints "PASSED FAILED SKIPPED".
+
+The file is from ctest or pytest. STATUS is pytest's exit code. An interrupted run is one failure,
+because its file omits the remaining tests.
 
 A `check` program is one test for ctest but says itself how many checks it ran; these are
 counted. Each failure is a line on stderr. A file that is missing or broken is one failure.
@@ -14,6 +17,7 @@ import xml.etree.ElementTree as tree
 CHECKS = re.compile(r"(\d+)%: Checks: (\d+), Failures: (\d+), Errors: (\d+)")
 COMPLAINT = re.compile(r".*(\.c:\d+:[FE]:|(ERROR|WARNING): \w+Sanitizer|runtime error: ).*")
 REASON_MAX_CHARACTERS = 400
+INTERRUPTED = ("2", "3")  # by a signal or pytest.exit(), and by an internal error
 
 
 def count_case(case):
@@ -49,7 +53,7 @@ def why_failed(case: tree.Element) -> str:
     return " ".join(text.split())[:REASON_MAX_CHARACTERS] or "it printed nothing"
 
 
-def main(path, notes):
+def main(path, notes, status=""):
     passed = failed = skipped = 0
     try:
         for case in tree.parse(path).getroot().iter("testcase"):
@@ -64,8 +68,12 @@ def main(path, notes):
         print("  no results in %s: %s" % (path, e), file=sys.stderr)
         print("failed: no results in " + os.path.basename(path), file=notes)
         failed += 1
+    if status in INTERRUPTED:
+        print("  pytest was interrupted", file=sys.stderr)
+        print("failed: pytest was interrupted", file=notes)
+        failed += 1
     print(passed, failed, skipped)
 
 
 with open(sys.argv[2], "a") as f:
-    main(sys.argv[1], f)
+    main(sys.argv[1], f, *sys.argv[3:])

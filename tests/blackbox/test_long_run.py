@@ -167,3 +167,13 @@ def test_the_notes_say_why_a_test_failed(tmp_path, result, reason):
     counts = subprocess.check_output(
         [sys.executable, os.path.join(ROOT, "ops/results.py"), results, notes], text=True)
     assert (counts, notes.read_text()) == ("0 1 0\n", "failed: a::b\nbecause: %s\n" % reason)
+
+
+def test_an_interrupted_run_fails(tmp_path):
+    (tmp_path / "test_two.py").write_text(
+        "def test_first(): pass\ndef test_second(): raise KeyboardInterrupt")
+    done = subprocess.run([sys.executable, "-m", "pytest", "--junitxml", "r.xml"], cwd=tmp_path)
+    counts = subprocess.check_output([sys.executable, os.path.join(ROOT, "ops/results.py"), "r.xml",
+                                      "notes", str(done.returncode)], cwd=tmp_path, text=True)
+    assert counts.split()[1] == "1"
+    assert (tmp_path / "notes").read_text() == "failed: pytest was interrupted\n"
