@@ -10,7 +10,7 @@ from tally import require
 KILLS = FAMILIES["kill"] + ["kill-all", "restart-all", "pause-etcd"]  # which also kills a node
 NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"] + ["upgrade-node"]
 ETCD_ABSENT = FAMILIES["etcd"] + FAMILIES["network"] + ["kill-machine", "pause"]
-STORE = FAMILIES["store"]
+STORE = FAMILIES["store"] + ["pause", "pause-standby"]  # A pause outlasts the requests under way.
 
 # The beginning of a message, and the faults that justify it.
 JUSTIFIED = {
