@@ -184,6 +184,12 @@ START_TEST(nothing_is_left_of_a_deleted_account)
 }
 END_TEST
 
+#ifdef __SANITIZE_THREAD__ /* which makes the code ten times slower */
+enum { RENAME_MAX_CPU_SECONDS = 300 };
+#else
+enum { RENAME_MAX_CPU_SECONDS = 30 };
+#endif
+
 /* More folders than fit an account: each is compared with all others, or this takes minutes. */
 START_TEST(a_large_tree_is_renamed)
 {
@@ -212,7 +218,7 @@ START_TEST(a_large_tree_is_renamed)
 	clock_t began = clock();
 	add_entry(&h);
 	look(&h);
-	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, 30); /* of the processor */
+	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, RENAME_MAX_CPU_SECONDS);
 	ck_assert_uint_gt(h.total, 0);
 	history_free(&h);
 }
