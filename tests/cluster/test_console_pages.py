@@ -63,6 +63,15 @@ def submit(browser, opener, fields, label, within=None):
     browser.settle()
 
 
+def open_site_as(browser, site, role):
+    user = site.user()
+    user.put("/role", {"role": role})
+    browser.open("http://%s:%d/" % site.address("console"))
+    sign_in(browser, user.name, "pw")
+    browser.see("Sign out")
+    return user
+
+
 def secrets(browser):
     """Returns the values of the dialog that shows them once, and closes it."""
     browser.until("() => document.querySelector('dialog code')")
@@ -658,11 +667,8 @@ def test_a_user_manages_their_account(cluster, browser):
 
 @slow
 def test_scopes_are_set_in_the_console(site, browser):
-    user, operator = site.user(), site.user()
-    operator.put("/role", {"role": "operator"})
-    browser.open("http://%s:%d/" % site.address("console"))
-    sign_in(browser, operator.name, "pw")
-    browser.see("Sign out")
+    user = site.user()
+    open_site_as(browser, site, "operator")
     browser.go(page_of(user.name))
     submit(browser, "Change scope", {"Scope": "no-send"}, "Save")
     browser.see("Everything except sending")
@@ -734,16 +740,6 @@ def test_a_user_and_support_share_the_account_pages(site, browser):
     assert site.deliver(user) == 250 and user.used() == 2
     reply, = site.relay.take()
     assert b"Off sick" in reply.data
-
-
-def open_site_as(browser, site, role=None):
-    user = site.user()
-    if role:
-        user.put("/role", {"role": role})
-    browser.open("http://%s:%d/" % site.address("console"))
-    sign_in(browser, user.name, "pw")
-    browser.see("Sign out")
-    return user
 
 
 @pytest.mark.ci
