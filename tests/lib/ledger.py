@@ -32,6 +32,14 @@ class Broken(AssertionError):
     """A promise."""
 
 
+def opaque_mail(subject, size):
+    """Returns a message that compresses too little to spare a disk. Its body is not text, because
+    a busy node merges its search index late: the words of expunged messages would enlarge each
+    snapshot, until it exceeds the tests' time limits."""
+    return b"Subject: %s\r\nContent-Type: application/octet-stream\r\n\r\n%s\r\n" % (
+        subject.encode(), os.urandom(size // 2).hex().encode())
+
+
 class Box:
     """The INBOX of one account. `lock` is held for moments only."""
 
@@ -77,8 +85,7 @@ class Box:
     def append(self, c, size):
         """One mail; its uid."""
         token, known = self.token(), self.marks
-        # What can be compressed fills no disk.
-        mail = b"Subject: %s\r\n\r\n%s\r\n" % (token.encode(), os.urandom(size // 2).hex().encode())
+        mail = opaque_mail(token, size)
         with self.lock:
             self.maybe.add(token)
         try:
@@ -254,8 +261,7 @@ class Ledger:
             c = connect(self.cluster, b, random, SESSION_LIMIT)
             b.change(c, "CREATE large")
             for _ in range(mails):
-                b.change(c, "APPEND large ", Lit(b"Subject: large\r\n\r\n" + os.urandom(size // 2)
-                                                 .hex().encode(), plus=True))
+                b.change(c, "APPEND large ", Lit(opaque_mail("large", size), plus=True))
             b.change(c, "DELETE large")
             c.close()
 
