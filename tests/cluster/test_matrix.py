@@ -63,7 +63,7 @@ def played():
                  marks=pytest.mark.ci if (a, b) in IN_CI else pytest.mark.slow)
     for a, b in matrix.cells()])
 def test_it_serves_again(played, action, failure, seed):
-    why = played.may_be(failure)
+    why = played.may_be(action, failure)
     if why:
         pytest.skip(why)
     try:

@@ -27,6 +27,7 @@ class Action:
     seconds = 2.0        # that it takes, about: the failure comes within
     serves = True        # also while it is going on
     grows = 0            # new nodes that it may need
+    needs = None         # as for a failure (breaks.py)
     advice = None        # what was said, where a refusal is right
 
     def __init__(self, field, rng):
@@ -44,9 +45,6 @@ class Action:
 
     def run(self):
         raise NotImplementedError
-
-    def missed(self):
-        """Why it was not what it is called, though all went well."""
 
     def may_be_repeated(self, status):
         return status["healthy"]
@@ -184,7 +182,7 @@ class JoinFromLog(Action):
 
 class JoinBySnapshot(JoinFromLog):
     """Others have written more than they keep for it."""
-    seconds = 4.0
+    seconds, needs = 4.0, "disks"
 
     def prepare(self):
         roles = super().prepare()
@@ -193,8 +191,9 @@ class JoinBySnapshot(JoinFromLog):
         self.before = self.field.snapshots()
         return roles
 
-    def missed(self):
-        return None if self.field.snapshots() > self.before else "no snapshot was sent"
+    def after(self):
+        super().after()
+        assert self.field.snapshots() > self.before, "no snapshot was sent"
 
 
 class SwapOut(Action):

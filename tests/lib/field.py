@@ -11,15 +11,18 @@ import threading
 import time
 
 from lib import clusters, disks, nets
+from lib.backups import take_copy
 from lib.clusters import Cluster, OpsError
 from lib.server import binary
+from lib.waiting import wait_until
 
 CLOCK = "clock_jump"
 PARTITIONS = 12
 IDS = 11            # nodes that may ever be; then there are no more ports
 REVIVE_LIMIT = 60.0
 CUT_LIMIT = 60.0
-UNFLUSHED = 8 << 20  # bytes that a log may still have that are nowhere else
+NARROW_BYTES = 160 << 20  # of free space, of which a node's log may take a twentieth
+CUT_LOG_BYTES = 12 << 20  # that share, and what clients write until the next truncation
 
 
 class Found(disks.SmallDisk):
@@ -48,7 +51,6 @@ class Field(Cluster):
         super().__init__(nodes, etcd=3, partitions=PARTITIONS, net=self.net,
                          args="--collect-after 240",
                          options=["snapshot-bandwidth: 2M"],
-                         env={"TIDEMARK_ABSENT_REPLICA_SECONDS": "0"},  # for JoinBySnapshot
                          program=os.path.join(clusters.HERE, "jumpy_tidemarkd"))
 
     def may_grow(self, by):
@@ -112,19 +114,20 @@ class Field(Cluster):
             return str(e).partition("\n--- node")[0].strip()
 
     def cut_logs(self):
-        """What is written by now is in no log any more, but for what is kept for others: a copy of
-        the data directory, as for a backup, brings it to the disk. The log since the copy before is
-        held until the next one."""
-        for a in [self.admin(n) for n in self.up()] * 2:
-            a.checked("POST", "/copy")
-            while a.checked("GET", "/copy")["state"] == "in-work":
-                time.sleep(0.05)
-            a.checked("PUT", "/copy", {"taken": "matrix"})
-            a.checked("DELETE", "/copy")
-            end = time.monotonic() + CUT_LIMIT
-            while a.metrics()["tidemark_log_unflushed_bytes"] > UNFLUSHED:
-                assert time.monotonic() < end, "the log is not cut"
-                time.sleep(0.1)
+        """Makes the running nodes drop the log that they retain for an absent one. Its budget is a
+        share of the free space, so their disks shrink for a moment."""
+        for node in self.up():
+            for _ in range(2):  # A copy flushes the state, but holds the log since the one before.
+                take_copy(self.admin(node))
+            try:
+                wait_until(lambda: self.log_on_narrow_disk(node) < CUT_LOG_BYTES, CUT_LIMIT, 0.2)
+            finally:
+                self.disk(node).widen()
+
+    def log_on_narrow_disk(self, node):
+        """Shrinks the node's disk, and returns the size of its log."""
+        self.disk(node).narrow(NARROW_BYTES)
+        return self.admin(node).metrics()["tidemark_log_retained_bytes"]
 
     def snapshots(self):
         """How many were begun to be sent."""

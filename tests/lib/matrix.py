@@ -73,13 +73,13 @@ class Matrix:
         self.say, self.nodes = say, nodes
         self.field = None
 
-    def may_be(self, failure):
-        """Why there can be no such failure here."""
+    def may_be(self, name, failure):
+        """Returns why this machine cannot play the cell, or None."""
         self.ready(0)
-        needs = breaks.ALL[failure].needs
-        if needs == "net" and not self.field.net:
+        needs = (actions.ALL[name].needs, breaks.ALL[failure].needs)
+        if "net" in needs and not self.field.net:
             return "no network namespaces here: " + self.field.why_no_net
-        if needs == "disks" and not self.field.disk(self.field.ids()[0]):
+        if "disks" in needs and not self.field.disk(self.field.ids()[0]):
             return "no small disk can be mounted here"
         return None
 
@@ -143,7 +143,6 @@ class Matrix:
         self.say("  served after %.1f s, whole after %.1f s; longest wait %.1f s, %.1f s of it after "
                  "the failure; prepared in %.1f s, all took %.1f s" % (
                      served, whole, longest, late, prepared - begun, time.monotonic() - begun))
-        missed = missed or action.missed()
         if missed:
             raise NotDone(missed, doing.took)
 
@@ -218,7 +217,7 @@ def play_random(seconds, seed, nodes, only, say):
         while time.monotonic() < end:
             a, b = rng.choice(chosen)
             one = rng.randrange(1 << 31)
-            if m.may_be(b):
+            if m.may_be(a, b):
                 continue
             say("%s and %s, seed %d" % (a, b, one))
             try:
