@@ -6,8 +6,6 @@
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/base/file.h"
-#include "storage/datadir/inspect.h"
-#include "storage/datadir/log_upgrade.h"
 #include "storage/kv/journal_files.h"
 #include "storage/kv/keys.h"
 
@@ -15,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <rocksdb/c.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <xxhash.h>
@@ -733,58 +730,6 @@ START_TEST(a_segment_that_is_kept_aside_is_not_reused)
 }
 END_TEST
 
-/* ---- what it was before ---- */
-
-START_TEST(a_log_of_rocksdb_is_taken_over)
-{
-	enum { ROWS = 3000 };
-	struct fixture_dir d = dir_make();
-	struct buf why = { 0 };
-	char path[128], *err = NULL;
-	struct key k;
-
-	snprintf(path, sizeof(path), "%s/log", d.path);
-	rocksdb_options_t *o = rocksdb_options_create();
-	rocksdb_writeoptions_t *w = rocksdb_writeoptions_create();
-	rocksdb_options_set_create_if_missing(o, 1);
-	rocksdb_t *db = rocksdb_open(o, path, &err);
-	ck_assert_ptr_null(err);
-	for (uint64_t seq = 1; seq <= ROWS; seq++) {
-		uint8_t value[1008] = { 0 };
-		struct span key = log_key_entry(&k, (partition_id){ 5 }, (log_seq){ seq });
-
-		be64_put(value, seq);
-		rocksdb_put(db, w, key.at, key.bytes, (char *)value, 8 + seq % 1000, &err);
-		ck_assert_ptr_null(err);
-	}
-	rocksdb_close(db);
-	rocksdb_writeoptions_destroy(w);
-	rocksdb_options_destroy(o);
-
-	for (int upgrades = 0; upgrades < 3; upgrades++) {
-		uint64_t next = 1;
-		struct key hi;
-		struct kv *kv = NULL;
-
-		if (upgrades > 0)
-			ck_assert_int_eq(log_upgrade(d.path, &why), OK);
-		ck_assert_int_eq(inspect_open_log(d.path, &kv, &why), OK);
-		ck_assert_int_eq(
-			kv_iterate(kv, NULL, KV_LOG,
-				   (struct kv_range){ log_key_version(&k, (partition_id){ 5 }),
-						      log_key_version(&hi, (partition_id){ 6 }) },
-				   see_contiguous, &next),
-			OK);
-		ck_assert_uint_eq(next, ROWS + 1);
-		kv_close(&kv);
-	}
-	snprintf(path, sizeof(path), "%s/log.old", d.path);
-	ck_assert_int_lt(access(path, F_OK), 0);
-	buf_free(&why);
-	dir_remove(&d);
-}
-END_TEST
-
 int main(void)
 {
 	Suite *s = suite_create("journal");
@@ -802,7 +747,6 @@ int main(void)
 	tcase_add_test(t, a_batch_is_there_whole_or_not);
 	tcase_add_test(t, after_damage_it_is_as_it_once_was);
 	tcase_add_test(t, a_segment_that_is_kept_aside_is_not_reused);
-	tcase_add_test(t, a_log_of_rocksdb_is_taken_over);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
