@@ -18,7 +18,8 @@ static bool is_crowded(const struct kv_journal *k)
 	return k->count > SLACK_SEGMENTS + 2 * k->live_bytes / k->segment_bytes;
 }
 
-/* Up to `most` bytes of rows of the oldest segment, from carry_from on, into `carried`. */
+/* Fills `carried` with up to `most` bytes of the oldest segment's rows. It continues after the last
+ * call, unless that one reached the end. */
 static int carry_gather(struct kv_journal *k, size_t most)
 {
 	const struct journal_entry *e = NULL;
@@ -27,6 +28,9 @@ static int carry_gather(struct kv_journal *k, size_t most)
 	struct window w;
 	int rc = OK;
 
+	if (!k->carrying)
+		k->carry_from = (struct journal_key){ 0 };
+	journal_batch_clear(k->carried);
 	pthread_mutex_lock(&k->lock);
 	journal_slice_take(&k->index, k->carry_from, key_max, &slice);
 	journal_window_open(k, &w);
@@ -49,18 +53,20 @@ static int carry_gather(struct kv_journal *k, size_t most)
 	return rc;
 }
 
+static int carry_write(struct kv_journal *k, bool sync)
+{
+	if (rows_of(k->carried)->bytes == JOURNAL_PAGE_BYTES)
+		return OK;
+	return journal_put_down(k, rows_of(k->carried), sync);
+}
+
 /* Go on with emptying the oldest segment. What cannot be read stays: its partition finds out, and
  * drops it in the end. Without room for more, that comes later. */
 static int carry_some(struct kv_journal *k, size_t bytes, bool sync)
 {
-	if (!k->carrying)
-		k->carry_from = (struct journal_key){ 0 };
-	journal_batch_clear(k->carried);
 	if (carry_gather(k, bytes > CARRY_BYTES ? bytes : CARRY_BYTES) < 0)
 		return OK;
-	if (rows_of(k->carried)->bytes == JOURNAL_PAGE_BYTES)
-		return OK;
-	int rc = journal_put_down(k, rows_of(k->carried), sync);
+	int rc = carry_write(k, sync);
 	return rc == ERR_NO_SPACE ? OK : rc;
 }
 
@@ -162,13 +168,9 @@ int journal_renew(struct kv *kv, uint32_t last)
 	if (is_last_step || newest->file.number <= last) {
 		rc = journal_segment_begin(k);
 	} else if (oldest->bytes > 0) { /* otherwise it waits for a reader (KJ3) */
-		if (!k->carrying)
-			k->carry_from = (struct journal_key){ 0 };
-		journal_batch_clear(k->carried);
 		if (carry_gather(k, RENEW_STEP_BYTES) < 0)
 			return ERR_CORRUPT;
-		if (rows_of(k->carried)->bytes > JOURNAL_PAGE_BYTES)
-			rc = journal_put_down(k, rows_of(k->carried), true);
+		rc = carry_write(k, true);
 	}
 	if (rc < 0 && rc != ERR_NO_SPACE)
 		k->failed = rc;
