@@ -12,7 +12,10 @@
 #include <glib.h>
 #include <unistd.h>
 
-enum { LEVELS = 7, UNREAD_MAX = 2 }; /* the latter in one level, for one question */
+enum { LEVELS = 7 };
+/* The tables of one level that are read for one question. It must exceed the number that a large
+ * mailbox spans, because the other way of iterating takes twice as long. */
+enum { UNREAD_MAX = 16 };
 
 /* A live table. It is a GAtomicRcBox, because it is read without the lock. */
 struct sst {

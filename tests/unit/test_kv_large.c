@@ -4,8 +4,10 @@
 #include "storage/base/file.h"
 #include "storage/datadir/db.h"
 #include "storage/kv/kv_file.h"
+#include "storage/kv/kv_rocks_private.h"
 #include "storage/kv/kv_rocksdb.h"
 #include "storage/kv/rocks.h"
+#include "storage/kv/rocks_tombstones.h"
 #include "storage/state/generation.h"
 
 #include <check.h>
@@ -214,6 +216,21 @@ START_TEST(tombstones_in_unread_tables_apply)
 	for (uint32_t n = 0; n < 2 * ROWS; n += STRIDE)
 		ck_assert_int_eq(count_rows(n, n + STRIDE),
 				 (STRIDE - (n % (5 * STRIDE) == 0 ? DELETED : 0)) / 2);
+}
+END_TEST
+
+START_TEST(a_range_of_several_unread_tables_needs_no_second_iterator)
+{
+	uint8_t lo[4], hi[4];
+	struct kv_range all = { key_of(0, lo), key_of(ROWS, hi) };
+
+	reopen((struct kv_rocksdb_options){ .buffer_bytes = SMALL_BUFFER_BYTES });
+	fill(ROWS / 2);
+	reopen((struct kv_rocksdb_options){ .access = ROCKS_READ });
+	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
+
+	ck_assert(!tombstones_overlap(r->tombstones, KV_SMALL, all));
+	kv_rocks_leave(r);
 }
 END_TEST
 
@@ -505,6 +522,7 @@ int main(void)
 	tcase_add_test(c, an_event_loop_reads_no_index_partition);
 	tcase_add_test(c, a_start_does_not_read_every_table);
 	tcase_add_test(c, tombstones_in_unread_tables_apply);
+	tcase_add_test(c, a_range_of_several_unread_tables_needs_no_second_iterator);
 	tcase_add_test(c, damaged_partitions_are_found_and_omit_no_row);
 	tcase_add_test(c, a_damaged_filter_costs_no_rows);
 	tcase_add_test(c, a_node_starts_despite_damaged_filters);
