@@ -19,6 +19,7 @@
 
 enum { ROWS = 20000, VALUE_BYTES = 40, LOOKUPS = 500, TINY_CACHE_BYTES = 32 << 10 };
 enum { SMALL_BUFFER_BYTES = 32 << 10 }; /* for tables of about 1,200 rows */
+enum { MANY_ROWS = 2 * ROWS };          /* more such tables than one iteration reads ahead */
 enum { WAITING_TABLES = 60 };
 
 static char dir[64];
@@ -200,11 +201,11 @@ START_TEST(tombstones_in_unread_tables_apply)
 	uint8_t lo[4], hi[4];
 
 	reopen((struct kv_rocksdb_options){ .buffer_bytes = SMALL_BUFFER_BYTES });
-	fill(ROWS);
+	fill(MANY_ROWS);
 	struct kv_batch *b = kv_batch_new(kv);
 
 	ck_assert_int_eq(kv_snapshot(kv, &keeps_rows), OK);
-	for (uint32_t n = 0; n < 2 * ROWS; n += 5 * STRIDE)
+	for (uint32_t n = 0; n < 2 * MANY_ROWS; n += 5 * STRIDE)
 		kv_batch_delete_range(b, KV_SMALL,
 				      (struct kv_range){ key_of(n, lo), key_of(n + DELETED, hi) });
 	ck_assert_int_eq(kv_write(kv, b, false), OK);
@@ -212,25 +213,33 @@ START_TEST(tombstones_in_unread_tables_apply)
 	compact_all();
 	kv_release(kv, &keeps_rows);
 	reopen((struct kv_rocksdb_options){ .access = ROCKS_READ });
-	ck_assert_int_eq(count_rows(0, 2 * ROWS), ROWS - ROWS / 5 / STRIDE * DELETED);
-	for (uint32_t n = 0; n < 2 * ROWS; n += STRIDE)
+	ck_assert_int_eq(count_rows(0, 2 * MANY_ROWS),
+			 MANY_ROWS - MANY_ROWS / 5 / STRIDE * DELETED);
+	for (uint32_t n = 0; n < 2 * MANY_ROWS; n += STRIDE)
 		ck_assert_int_eq(count_rows(n, n + STRIDE),
 				 (STRIDE - (n % (5 * STRIDE) == 0 ? DELETED : 0)) / 2);
 }
 END_TEST
 
-START_TEST(a_range_of_several_unread_tables_needs_no_second_iterator)
+static bool needs_second_iterator(uint32_t rows)
 {
 	uint8_t lo[4], hi[4];
-	struct kv_range all = { key_of(0, lo), key_of(ROWS, hi) };
+	struct kv_range all = { key_of(0, lo), key_of(2 * rows, hi) };
 
 	reopen((struct kv_rocksdb_options){ .buffer_bytes = SMALL_BUFFER_BYTES });
-	fill(ROWS / 2);
+	fill(rows);
 	reopen((struct kv_rocksdb_options){ .access = ROCKS_READ });
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
+	bool overlap = tombstones_overlap(r->tombstones, KV_SMALL, all);
 
-	ck_assert(!tombstones_overlap(r->tombstones, KV_SMALL, all));
 	kv_rocks_leave(r);
+	return overlap;
+}
+
+START_TEST(only_a_range_of_many_unread_tables_needs_a_second_iterator)
+{
+	ck_assert(!needs_second_iterator(ROWS / 2));
+	ck_assert(needs_second_iterator(MANY_ROWS));
 }
 END_TEST
 
@@ -522,7 +531,7 @@ int main(void)
 	tcase_add_test(c, an_event_loop_reads_no_index_partition);
 	tcase_add_test(c, a_start_does_not_read_every_table);
 	tcase_add_test(c, tombstones_in_unread_tables_apply);
-	tcase_add_test(c, a_range_of_several_unread_tables_needs_no_second_iterator);
+	tcase_add_test(c, only_a_range_of_many_unread_tables_needs_a_second_iterator);
 	tcase_add_test(c, damaged_partitions_are_found_and_omit_no_row);
 	tcase_add_test(c, a_damaged_filter_costs_no_rows);
 	tcase_add_test(c, a_node_starts_despite_damaged_filters);
