@@ -3,6 +3,7 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 import zlib
 from dataclasses import replace
 from pathlib import Path
@@ -12,9 +13,10 @@ from lib import compressed
 from lib.benchmarks import bench, command
 from lib.server import binary
 from lib.waiting import wait_until
-from tidemark.bench import client, large_report, mail
+from tidemark.bench import client, large_report, mail, upkeep
 from tidemark.bench.large_fill import FOLDER, SMALL, Fill, own_folder
 from tidemark.bench.large_node import LargeNode
+from tidemark.bench.space_runs import PERIODIC_THREADS
 from tidemark.bench.tool import read_results
 from tidemark.machine import read
 
@@ -78,6 +80,21 @@ def test_the_largest_size_is_judged_against_the_smallest() -> None:
                              ("check", {"peak_bytes": peak}))])
     assert [[cell.strip() for cell in row.split("|")[4:6]] for row in text.splitlines()[2:]] == [
         ["2.10", "MISSED"], ["1.00", "met"], ["1.90", "+10.0 per million messages"]]
+
+
+def test_settling_awaits_a_compaction_but_no_periodic_work(monkeypatch: pytest.MonkeyPatch) -> None:
+    compaction_seconds, began = 1, time.monotonic()
+
+    def threads_of(pid: int) -> dict[str, float]:
+        seconds = time.monotonic() - began
+        assert seconds < 60, "the wait does not end"
+        return {"cpu_us/1/reader-0": 1e6 * seconds,
+                "cpu_us/2/rocksdb:low": 1e6 * min(seconds, compaction_seconds)}
+    monkeypatch.setattr(upkeep, "threads_of", threads_of)
+    monkeypatch.setattr(upkeep, "process_cpu_us", lambda pid: sum(threads_of(pid).values()))
+    monkeypatch.setattr(upkeep, "backlog_of", lambda node: ({}, 0))
+    upkeep.settle([{"pid": 1}], ignored=PERIODIC_THREADS)
+    assert time.monotonic() - began > compaction_seconds / 2 + upkeep.QUIET_SECONDS
 
 
 @pytest.mark.slow

@@ -19,6 +19,8 @@ from .tool import say, script
 ACCOUNTS, ERASED_ACCOUNTS = 256, 50
 LARGE_BYTES = 32 << 10  # from which a message is stored in bulk/
 IDLE_SECONDS = 10
+# With --collect-after, these threads also check all accounts, and pause only for that period.
+PERIODIC_THREADS = ("loop", "reader", "loader", "auth")
 
 
 def usage_at_rest(system: TrialSystem) -> list[dict[str, int]]:
@@ -81,7 +83,7 @@ class Trial:
 
     def record_disk(self, stage: str, nodes: slice = slice(None)) -> None:
         """Records the bytes of a node per byte of mail."""
-        upkeep.settle(self.system.nodes)
+        upkeep.settle(self.system.nodes, ignored=PERIODIC_THREADS)
         usages = usage_at_rest(self.system)[nodes]
         mail_bytes = sum(self.sizes[n] for kept in self.stored.values() for n in kept.values())
         self.line["disk"][stage] = {name: fmean(usage[name] for usage in usages) / mail_bytes
@@ -99,7 +101,7 @@ class Trial:
                     imap.ask("EXPUNGE")
             for uid in uids:
                 del numbers[uid]
-        upkeep.settle(self.system.nodes, self.settle_seconds, self.chunk_files)
+        upkeep.settle(self.system.nodes, self.settle_seconds, self.chunk_files, PERIODIC_THREADS)
 
     def erase(self, count: int) -> None:
         """Records the cost for a node. Files never change, so a backup adds the new ones."""

@@ -12,7 +12,7 @@ from tidemark.figures import parse, value
 
 from .client import Node, Wrong
 from .cost_report import Json
-from .cost_runs import POLL_SECONDS, is_busy
+from .cost_runs import POLL_SECONDS, by_thread, is_busy
 from .meter import Reading, process_cpu_us, threads_of
 from .tool import Failed
 
@@ -37,9 +37,11 @@ def metric_sum(nodes: Sequence[Node], name: str, **labels: str) -> float:
     return sum(metric(Admin(node["admin"]), name, **labels) for node in nodes)
 
 
-def read_process(node: Node) -> Reading:
-    return Reading(time.monotonic(),
-                   {"cpu_us": process_cpu_us(node["pid"]), **threads_of(node["pid"])})
+def read_process(node: Node, ignored: Sequence[str]) -> Reading:
+    """The total omits the CPU time of the kinds of threads in `ignored`."""
+    threads = threads_of(node["pid"])
+    omitted = sum(used["cpu_us"] for kind, used in by_thread([threads]).items() if kind in ignored)
+    return Reading(time.monotonic(), {"cpu_us": process_cpu_us(node["pid"]) - omitted, **threads})
 
 
 def backlog_of(node: Node) -> tuple[dict[str, float], float]:
@@ -65,16 +67,16 @@ def wait_while(pending: Callable[[], object], what: str) -> None:
 
 
 def settle(nodes: Sequence[Node], quiet_seconds: float = QUIET_SECONDS,
-           watched: Callable[[], object] = tuple) -> None:
+           watched: Callable[[], object] = tuple, ignored: Sequence[str] = ()) -> None:
     """Waits until all mail is written, indexed and compressed, until `watched` has not changed for
-    `quiet_seconds`, and until the nodes are idle. Periodic work, such as a scrub, prolongs only the
-    last of these waits."""
-    readings, seen = list(map(read_process, nodes)), watched()
+    `quiet_seconds`, and until all threads but the `ignored` kinds are idle. Periodic work, such as
+    a scrub, prolongs only the last of these waits."""
+    readings, seen = [read_process(node, ignored) for node in nodes], watched()
     changed = busy = time.monotonic()
 
     def pending() -> object:
         nonlocal readings, seen, changed, busy
-        before, readings = readings, list(map(read_process, nodes))
+        before, readings = readings, [read_process(node, ignored) for node in nodes]
         earlier, seen = seen, watched()
         backlogs, delays = zip(*map(backlog_of, nodes))
         if any(backlogs) or seen != earlier:
