@@ -52,7 +52,7 @@ class Peer:
         script("bench.d/peer", "stop", self.program, "--dir", self.dir)
         shutil.rmtree(self.dir, ignore_errors=True)
 
-    def args(self):
+    def args(self, account=None):
         return ["--server", "127.0.0.1:%d" % self.port, "--lmtp", "127.0.0.1:%d" % (self.port + 1),
                 "--pid", self.pid, "--jmap", "127.0.0.1:%d" % (self.port + 2)] + USERS
 
@@ -129,8 +129,14 @@ class Tidemark:
         script("cluster", "down", "--dir", self.dir)
         shutil.rmtree(self.dir, ignore_errors=True)
 
-    def args(self):
-        return cluster_args(self.processes) + USERS
+    def args(self, account=None):
+        """The first client uses the first node. Reads are several times faster on the leader, so
+        the leader of that client's `account` comes last."""
+        nodes = self.processes["nodes"]
+        if account and len(nodes) > 1:
+            leader = int(script("cluster", "owner", "--dir", self.dir, "--account", account))
+            nodes = sorted(nodes, key=lambda node: node["id"] == leader)
+        return cluster_args({"nodes": nodes}) + USERS
 
 
 def measure_server(server, mode, args, cold=False):
@@ -138,7 +144,8 @@ def measure_server(server, mode, args, cold=False):
     if cold or mode == "connections":
         measure(mode, server.args() + args + ["--clients", 1, "--seconds", 0.1])
         server.refresh()
-    return dict(measure(mode, server.args() + args), cold=cold)
+    account = args[args.index("--user") + 1] if "--user" in args else "bench1"
+    return dict(measure(mode, server.args(account) + args), cold=cold)
 
 
 def everybody(jmap=False):
