@@ -1,6 +1,17 @@
 """The method of `bench compare`."""
+import json
+from argparse import Namespace
+
 import pytest
-from tidemark.bench import servers
+from tidemark.bench import compare, servers
+
+
+def cluster_of(*pids: int) -> servers.Tidemark:
+    cluster = servers.Tidemark("three", "", "", len(pids), 0)
+    cluster.dir = "unused"
+    cluster.processes = {"nodes": [{"id": n, "pid": pid, "imap": n, "lmtp": n}
+                                   for n, pid in enumerate(pids, 1)]}
+    return cluster
 
 
 @pytest.mark.parametrize("args, leader", [([], 1), (["--user", "bench7"], 2)])
@@ -11,8 +22,15 @@ def test_a_single_client_never_uses_the_leader(monkeypatch: pytest.MonkeyPatch, 
     monkeypatch.setattr(servers, "script", lambda *words: leaders[words[-1]])
     monkeypatch.setattr(servers, "measure", lambda mode, words: {"nodes": [
         value for option, value in zip(words, words[1:]) if option == "--server"]})
-    cluster = servers.Tidemark("three", "", "", 3, 0)
-    cluster.dir = "unused"
-    cluster.processes = {"nodes": [{"id": n, "pid": n, "imap": n, "lmtp": n} for n in (1, 2, 3)]}
-    nodes = servers.measure_server(cluster, "noop", args)["nodes"]
+    nodes = servers.measure_server(cluster_of(11, 12, 13), "noop", args)["nodes"]
     assert sorted(nodes) == [1, 2, 3] and nodes[-1] == leader
+
+
+def test_later_rounds_measure_the_restarted_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster, restarted = cluster_of(11, 12, 13), cluster_of(11, 22, 13)
+    monkeypatch.setattr(servers, "script", lambda *words: json.dumps(restarted.processes))
+    monkeypatch.setattr(compare, "measure_with_kill", lambda *arguments: {})
+    monkeypatch.setattr(compare, "wait_quiet", lambda: None)
+    comparison = compare.Comparison(Namespace(quick=True), Namespace(add=lambda line: None))
+    comparison.measure_kill(cluster, 1)
+    assert cluster.args() == restarted.args()

@@ -151,8 +151,13 @@ class Comparison:
     def measure_kill(self, server, number):
         seconds = 6 if self.o.quick else 12
         args = server.args() + ["--clients", 32, "--seconds", seconds]
-        self.add(server, KILL_ROW, "kill", number,
-                 lambda: measure_with_kill("flags-shared", args, server.dir, "bench1", seconds / 3))
+
+        def run():
+            try:
+                return measure_with_kill("flags-shared", args, server.dir, "bench1", seconds / 3)
+            finally:
+                server.run()  # learns the new process id, by which CPU time and memory are read
+        self.add(server, KILL_ROW, "kill", number, run)
 
     def measure_rows(self, servers, rows, number):
         """Row by row, each server once; another begins each time."""
