@@ -1,5 +1,7 @@
 /* test_kv_large.c: what a lookup and a start read does not depend on the size of the store, and the
  * partitioned indexes and filters that achieve this are as safe as the plain ones. */
+#include "tests/unit/io_counter.h"
+
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/datadir/db.h"
@@ -104,18 +106,6 @@ static int count_rows(uint32_t from, uint32_t to)
 			    &count);
 
 	return rc < 0 ? rc : count;
-}
-
-/* Returns a counter of "self", the process, or of "thread-self". */
-static uint64_t io_counter(const char *whose, const char *name)
-{
-	g_autofree char *path = g_strdup_printf("/proc/%s/io", whose);
-	char text[512] = "";
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-	ck_assert_int_gt(read(fd, text, sizeof(text) - 1), 0);
-	close(fd);
-	return strtoull(strstr(text, name) + strlen(name), NULL, 10);
 }
 
 static struct kv_file largest_table(void)
