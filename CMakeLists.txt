@@ -400,6 +400,7 @@ set(LIBS_test_transport tm_replication_transport)
 set(LIBS_test_transport_strangers tm_replication_transport)
 set(LIBS_test_storage_log tm_storage_log)
 set(LIBS_test_text_index tm_storage_index)
+set(LIBS_test_index_merge tm_storage_index)
 set(LIBS_test_token_table tm_storage_index)
 set(LIBS_test_forwarding tm_replication -Wl,--wrap=peer_frame_send -Wl,--wrap=peer_frame_force)
 set(LIBS_test_router_deadline tm_replication -Wl,--wrap=peer_frame_send -Wl,--wrap=peer_frame_force

@@ -5,10 +5,12 @@
 #include "storage/base/mem.h"
 #include "storage/index/segment_out.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 
 #define GONE UINT32_MAX
 enum { SAMPLES = 32 }; /* mails of a segment that stand for all */
+enum { FREED_PART = 8, SMALL_STORE_BYTES = 256 << 20 };
 
 /* A segment on its way into another one: at one of its tokens. */
 struct source {
@@ -238,12 +240,50 @@ static int merge_begin(struct text_index *x, struct index_owner o, struct index_
 	return rc;
 }
 
-/* What is no longer needed leaves the disk at once if it is much, and else some time later. */
-static void after_merge(struct index_merge *g)
+static void compact_segments(struct index_merge *g, uint32_t first, uint32_t last)
 {
 	static const enum index_table tables[] = { INDEX_WORDS, INDEX_POSTS };
-	uint32_t first = UINT32_MAX, last = 0, blocks = 0;
 	struct index_key lo, hi;
+
+	for (int i = 0; i < 2; i++)
+		(void)kv_compact(
+			g->index->kv, KV_MESSAGE,
+			(struct kv_range){ index_key_segment(&lo, tables[i], g->owner, first),
+					   index_key_segment(&hi, tables[i], g->owner, last + 1) });
+}
+
+static void compact_all_segments(struct text_index *x)
+{
+	static const uint8_t lo = INDEX_POSTS, hi = INDEX_WORDS + 1;
+
+	static_assert(INDEX_POSTS < INDEX_WORDS, "the range includes both tables");
+	atomic_store(&x->freed_blocks, 0);
+	(void)kv_compact(x->kv, KV_MESSAGE, (struct kv_range){ span_of(&lo, 1), span_of(&hi, 1) });
+}
+
+/* Compacting even a narrow range can rewrite most of the store, because the newest table spans it.
+ * So a compaction has to free 1/FREED_PART of the store. In a small store the merges add up to
+ * that. In a large one, RocksDB's own compactions keep the share of garbage small. */
+static void free_space(struct index_merge *g, uint32_t first, uint32_t last, uint64_t blocks)
+{
+	struct text_index *x = g->index;
+	uint64_t bytes = 0;
+
+	if (blocks < INDEX_MERGE_BLOCKS || !kv_figure(x->kv, "rocksdb.live-sst-files-size", &bytes))
+		return;
+	uint64_t needed_blocks = bytes / FREED_PART / INDEX_BLOCK_BYTES;
+
+	if (bytes > SMALL_STORE_BYTES) {
+		if (blocks >= needed_blocks)
+			compact_segments(g, first, last);
+	} else if (atomic_fetch_add(&x->freed_blocks, blocks) + blocks >= needed_blocks) {
+		compact_all_segments(x);
+	}
+}
+
+static void after_merge(struct index_merge *g)
+{
+	uint32_t first = UINT32_MAX, last = 0, blocks = 0;
 
 	atomic_fetch_add(&g->index->segments, g->to.mails > 0);
 	atomic_fetch_add(&g->index->mails, g->to.mails);
@@ -256,11 +296,7 @@ static void after_merge(struct index_merge *g)
 		first = s->id < first ? s->id : first;
 		last = s->id > last ? s->id : last;
 	}
-	for (int i = 0; i < 2 && blocks >= INDEX_MERGE_BLOCKS; i++)
-		(void)kv_compact(
-			g->index->kv, KV_MESSAGE,
-			(struct kv_range){ index_key_segment(&lo, tables[i], g->owner, first),
-					   index_key_segment(&hi, tables[i], g->owner, last + 1) });
+	free_space(g, first, last, blocks);
 }
 
 /* What is gone has no number any more. */

@@ -40,6 +40,7 @@ struct text_index {
 	struct kv *old; /* of the format before; NULL: it is no longer needed */
 	_Atomic bool damaged;
 	_Atomic uint64_t segments, mails;
+	_Atomic uint64_t freed_blocks; /* by large merges, since they last compacted the store */
 	struct index_recent recent;
 	unsigned shard_count;
 	struct index_shard shards[INDEX_SHARDS_MAX];
