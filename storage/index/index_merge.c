@@ -1,5 +1,6 @@
 #include "storage/index/index_merge.h"
 
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
@@ -273,7 +274,7 @@ static void free_space(struct index_merge *g, uint32_t first, uint32_t last, uin
 		return;
 	uint64_t needed_blocks = bytes / FREED_PART / INDEX_BLOCK_BYTES;
 
-	if (bytes > SMALL_STORE_BYTES) {
+	if (bytes > TEST_BOUND("TIDEMARK_SMALL_INDEX_BYTES", SMALL_STORE_BYTES)) {
 		if (blocks >= needed_blocks)
 			compact_segments(g, first, last);
 	} else if (atomic_fetch_add(&x->freed_blocks, blocks) + blocks >= needed_blocks) {

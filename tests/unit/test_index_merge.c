@@ -100,22 +100,42 @@ static void merge(uint32_t accounts)
 	ck_assert_uint_eq(figures.segments, accounts);
 }
 
+static uint64_t bytes_written_by_merges(uint32_t accounts)
+{
+	uint64_t before = io_counter("self", "wchar:");
+
+	merge(accounts);
+	return io_counter("self", "wchar:") - before;
+}
+
+static void treat_index_as_large(void)
+{
+	ck_assert(g_setenv("TIDEMARK_SMALL_INDEX_BYTES", "1", true));
+}
+
 START_TEST(small_merges_share_their_compactions)
 {
-	uint64_t size = fill(ACCOUNTS), before = io_counter("self", "wchar:");
+	uint64_t size = fill(ACCOUNTS), written = bytes_written_by_merges(ACCOUNTS);
 
-	merge(ACCOUNTS);
-	uint64_t written = io_counter("self", "wchar:") - before;
-
-	printf("merges wrote %.1f times the index\n", (double)written / (double)size);
 	ck_assert_uint_le(written, 16 * size);
 	reopen();
 	ck_assert_uint_le(disk_bytes(), size * 5 / 4);
 }
 END_TEST
 
+START_TEST(small_merges_never_rewrite_a_large_index)
+{
+	treat_index_as_large();
+	uint64_t size = fill(ACCOUNTS / 2), written = bytes_written_by_merges(ACCOUNTS / 2);
+
+	ck_assert_uint_le(written, 5 * size);
+}
+END_TEST
+
 START_TEST(a_large_merge_frees_its_segments_at_once)
 {
+	if (_i == 1)
+		treat_index_as_large();
 	uint64_t size = fill(1);
 
 	merge(1);
@@ -145,7 +165,8 @@ int main(void)
 	tcase_set_timeout(c, 300);
 	tcase_add_checked_fixture(c, set_up, tear_down);
 	tcase_add_test(c, small_merges_share_their_compactions);
-	tcase_add_test(c, a_large_merge_frees_its_segments_at_once);
+	tcase_add_test(c, small_merges_never_rewrite_a_large_index);
+	tcase_add_loop_test(c, a_large_merge_frees_its_segments_at_once, 0, 2);
 	suite_add_tcase(s, c);
 	return mail_run(s);
 }
