@@ -4,6 +4,7 @@
 
 #include "storage/base/arena.h"
 #include "storage/base/buf.h"
+#include "storage/base/err.h"
 #include "storage/mail/mime_scan.h"
 
 #include <check.h>
@@ -39,6 +40,17 @@ static inline struct buf mail_text(const char *text)
 		buf_putc(&b, *text);
 	}
 	return b;
+}
+
+/* A mail_read_fn for a message in a struct buf. */
+static inline int read_buf(void *data, uint64_t offset, size_t bytes, struct buf *out)
+{
+	const struct buf *m = data;
+
+	if (bytes == 0 || offset + bytes > m->bytes)
+		return ERR_IO;
+	buf_put(out, m->at + offset, bytes);
+	return OK;
 }
 
 static inline bool buf_is(const struct buf *b, const char *text)

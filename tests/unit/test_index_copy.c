@@ -1,4 +1,5 @@
 /* A partition's search index is copied from one node to another: completely or not at all. */
+#include "tests/unit/mail_util.h"
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/base/limits.h"
@@ -21,12 +22,6 @@ static struct indexed_mailbox inbox_of(partition_id p)
 	return (struct indexed_mailbox){ p, { 7 }, 1000, { 1 } };
 }
 
-static int read_text(void *data, uint64_t offset, size_t bytes, struct buf *out)
-{
-	buf_put(out, ((const struct buf *)data)->at + offset, bytes);
-	return OK;
-}
-
 /* Indexes the next message, with the word and `filler` different ones. */
 static void add_mail(struct text_index *x, partition_id p, const char *word, unsigned filler)
 {
@@ -39,7 +34,7 @@ static void add_mail(struct text_index *x, partition_id p, const char *word, uns
 	buf_printf(&text, "Subject: s\r\n\r\n%s\r\n", word);
 	for (unsigned i = 0; i < filler; i++)
 		buf_printf(&text, "filler%ux%u\r\n", uid, i);
-	struct mail_source source = { mime_scan_whole(&a, buf_span(&text)), read_text, &text };
+	struct mail_source source = { mime_scan_whole(&a, buf_span(&text)), read_buf, &text };
 
 	ck_assert_int_eq(index_writer_add(w, uid, (guid){ { (uint8_t)uid } }, &source), OK);
 	ck_assert_int_eq(index_writer_finish(&w, uid), OK);

@@ -32,12 +32,6 @@ static uint64_t disk_bytes(void)
 	return figures.disk_bytes;
 }
 
-static int read_text(void *text, uint64_t offset, size_t bytes, struct buf *out)
-{
-	buf_put(out, ((const struct buf *)text)->at + offset, bytes);
-	return OK;
-}
-
 static struct buf random_message(uint32_t seed)
 {
 	GRand *rng = g_rand_new_with_seed(seed);
@@ -61,7 +55,7 @@ static void add_segment(uint32_t account, uint32_t uid)
 	guid body = { 0 };
 
 	arena_init(&shapes);
-	const struct mail_source source = { mime_scan_whole(&shapes, buf_span(&text)), read_text,
+	const struct mail_source source = { mime_scan_whole(&shapes, buf_span(&text)), read_buf,
 					    &text };
 
 	be32_put(body.b, uid);

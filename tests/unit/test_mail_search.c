@@ -111,16 +111,6 @@ START_TEST(endless_marks_are_not_held)
 }
 END_TEST
 
-static int read_buf(void *data, uint64_t offset, size_t bytes, struct buf *out)
-{
-	const struct buf *m = data;
-
-	if (bytes == 0 || offset + bytes > m->bytes)
-		return ERR_IO;
-	buf_put(out, m->at + offset, bytes);
-	return OK;
-}
-
 static int read_short(void *data, uint64_t offset, size_t bytes, struct buf *out)
 {
 	(void)offset;

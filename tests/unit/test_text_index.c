@@ -28,22 +28,12 @@ static struct mail mails[MAILS + 1];   /* by UID */
 static uint64_t answers, sure_answers; /* of mails that match */
 static struct arena shapes;
 
-static int read_mail(void *data, uint64_t offset, size_t bytes, struct buf *out)
-{
-	const struct buf *m = data;
-
-	if (offset + bytes > m->bytes)
-		return ERR_IO;
-	buf_put(out, m->at + offset, bytes);
-	return OK;
-}
-
 static void mail_put(uint32_t uid, struct buf bytes)
 {
 	struct mail *m = &mails[uid];
 
 	m->bytes = bytes;
-	m->source = (struct mail_source){ mime_scan_whole(&shapes, buf_span(&m->bytes)), read_mail,
+	m->source = (struct mail_source){ mime_scan_whole(&shapes, buf_span(&m->bytes)), read_buf,
 					  &m->bytes };
 	m->exists = true;
 	memset(&m->body, 0, sizeof(m->body));
