@@ -34,3 +34,19 @@ def test_later_rounds_measure_the_restarted_node(monkeypatch: pytest.MonkeyPatch
     comparison = compare.Comparison(Namespace(quick=True), Namespace(add=lambda line: None))
     comparison.measure_kill(cluster, 1)
     assert cluster.args() == restarted.args()
+
+
+@pytest.mark.parametrize("busy_seconds", [40, 1000])
+def test_a_turn_ends_when_all_nodes_are_idle(monkeypatch: pytest.MonkeyPatch,
+                                             busy_seconds: int) -> None:
+    """Otherwise Tidemark's indexing would slow down the next server."""
+    sleeps: list[float] = []
+    monkeypatch.setattr(servers, "time", Namespace(sleep=sleeps.append,
+                                                   monotonic=lambda: sum(sleeps)))
+    monkeypatch.setattr(servers, "process_cpu_us",
+                        lambda pid: min(sum(sleeps), busy_seconds) * 1e6 * (pid == 12))
+    monkeypatch.setattr(compare, "wait_quiet", lambda: None)
+    comparison = compare.Comparison(Namespace(quick=False), Namespace(add=lambda line: None))
+    line = comparison.add(cluster_of(11, 12, 13), "append", "compare", 1, dict)
+    assert 0 <= sum(sleeps) - min(busy_seconds, servers.IDLE_WAIT_MAX_SECONDS) < 1
+    assert ("still_working" in line) == (busy_seconds > servers.IDLE_WAIT_MAX_SECONDS)

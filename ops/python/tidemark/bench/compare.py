@@ -128,6 +128,9 @@ class Comparison:
         except Failed as e:
             say("%s, %s: %s" % (server.key, row, e))
             line.update(ok=False, failed=str(e))
+        if not self.o.quick and not server.wait_idle():
+            say("%s is still working, which distorts the next run" % server.key)
+            line.update(still_working=True)
         self.results.add(line)
         return line
 

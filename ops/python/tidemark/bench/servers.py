@@ -5,12 +5,16 @@ import os
 import shutil
 import socket
 import threading
+import time
 
-from .tool import USERS, Failed, measure, script
+from .meter import process_cpu_us
+from .tool import LOOK, USERS, Failed, measure, script
 
 ADMIN_THREADS = 8
 ACCOUNTS = 128      # bench1, bench2, ...
 PORTS = 300         # in a row, that all servers together may use
+IDLE_CORES = 0.1    # the CPU use of an idle node stays below this
+IDLE_WAIT_MAX_SECONDS = 120
 
 
 def is_free(port):
@@ -47,6 +51,10 @@ class Peer:
 
     def refresh(self):
         """Nothing to do: each connection is a process of its own."""
+
+    def wait_idle(self) -> bool:
+        """These servers do all their work before they reply."""
+        return True
 
     def stop(self):
         script("bench.d/peer", "stop", self.program, "--dir", self.dir)
@@ -92,6 +100,21 @@ class Tidemark:
         connections take."""
         script("cluster", "down", "--dir", self.dir)
         self.run()
+
+    def wait_idle(self) -> bool:
+        """Waits until the nodes have indexed the new mail, which can take much longer than its
+        delivery. Returns false if they are still working."""
+        pids = [node["pid"] for node in self.processes["nodes"] if node["pid"]]
+        deadline = time.monotonic() + IDLE_WAIT_MAX_SECONDS
+        while time.monotonic() < deadline:
+            try:
+                before = {pid: process_cpu_us(pid) for pid in pids}
+                time.sleep(LOOK)
+                if all(process_cpu_us(pid) - before[pid] < IDLE_CORES * LOOK * 1e6 for pid in pids):
+                    return True
+            except OSError:  # The next run reports that a node has died.
+                return True
+        return False
 
     def have_accounts(self, wanted):
         """bench1 to bench<wanted>, over some connections to the admin port at once."""
