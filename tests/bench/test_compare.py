@@ -26,6 +26,14 @@ def test_a_single_client_never_uses_the_leader(monkeypatch: pytest.MonkeyPatch, 
     assert sorted(nodes) == [1, 2, 3] and nodes[-1] == leader
 
 
+def test_only_other_servers_omit_rows() -> None:
+    """tests/measure/earlier gives its servers other names."""
+    rows = [compare.Row("", "jmap-events", 1, ours=True), compare.Row("", "sort-page", 1)]
+    cyrus = servers.Peer("cyrus", "", "", "cyrus", 0)
+    assert all(compare.can_run(cluster_of(11), row) for row in rows)
+    assert not any(compare.can_run(cyrus, row) for row in rows)
+
+
 def test_later_rounds_measure_the_restarted_node(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster, restarted = cluster_of(11, 12, 13), cluster_of(11, 22, 13)
     monkeypatch.setattr(servers, "script", lambda *words: json.dumps(restarted.processes))

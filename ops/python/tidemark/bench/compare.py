@@ -6,7 +6,7 @@ import signal
 import tempfile
 
 from . import report
-from .servers import ACCOUNTS, everybody, measure_server
+from .servers import ACCOUNTS, Tidemark, everybody, measure_server
 from .tool import Failed, Results, machine, measure, say, wait_quiet
 from .trial_cluster import measure_with_kill
 
@@ -27,8 +27,7 @@ LACKING = {"annotations": "dovecot", "sort-page": "cyrus"}
 
 
 def can_run(server, row):
-    program = server.key.split("-")[0]
-    return (program == "tidemark" or not row.ours) and LACKING.get(row.mode) != program
+    return isinstance(server, Tidemark) or not (row.ours or LACKING.get(row.mode) == server.program)
 
 
 def thousands(n):
