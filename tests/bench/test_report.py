@@ -52,8 +52,9 @@ def test_less_is_better_for_latency(tmp_path):
 
 def test_a_wrong_result_is_said(tmp_path):
     lines = [line("tidemark", 1, per_second=10), line("cyrus", 1, per_second=9e9, ok=False, lost=3)]
+    lines += [line("cyrus", 2, per_second=9e9, ok=False, doubled=2)]
     page, table = report(tmp_path, lines)
-    assert "WRONG: 3 wrong results" in table
+    assert "WRONG: 5 wrong results" in table
     assert "3 lost" in page and "all results were correct" not in page
 
 

@@ -46,12 +46,14 @@ class Cell:
         self.values = {}
         self.cpu_us = []            # of the server, for each operation
         self.wrong = None
+        self.wrong_results = 0      # of all rounds
         self.metric = PER_SECOND
 
     def take(self, line):
         if not line.get("ok"):
-            self.wrong = line.get("failed") or "%d wrong results" % sum(
-                line.get(k, 0) for k in ("lost", "doubled", "reordered", "wrong"))
+            self.wrong_results += sum(line.get(k, 0)
+                                      for k in ("lost", "doubled", "reordered", "wrong"))
+            self.wrong = line.get("failed") or "%d wrong results" % self.wrong_results
         if "failed" not in line:
             self.metric = metric_of(line)
             self.values[line["round"]] = line.get(self.metric[0])
