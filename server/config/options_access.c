@@ -91,10 +91,10 @@ static const struct option rows[] = {
 	{ "auth.iterations", OPTION_NUMBER, AT(auth.iterations), .min = SCRAM_ITERATIONS_MIN,
 	  .max = SCRAM_ITERATIONS_MAX, .preset = "20000", .reloadable = true,
 	  .doc = "PBKDF2 iterations for new passwords. More iterations make stolen hashes harder "
-		 "to crack and each login slower: 1,000 take about 0.2 ms of CPU time, on the "
-		 "server with PLAIN and LOGIN (once an hour for each password that is right), on "
-		 "the client with SCRAM. Existing accounts keep the number that their password was "
-		 "hashed with." },
+		 "to crack and each login slower: 1,000 take about 0.2 ms of CPU time, or 0.9 ms "
+		 "without SHA instructions. The server spends that time with PLAIN and LOGIN (once "
+		 "an hour for each correct password), and the client with SCRAM. Existing accounts "
+		 "keep the number that their password was hashed with." },
 	{ "auth.min-password-length", OPTION_NUMBER, AT(auth.min_password_length), .min = 1,
 	  .max = 128, .preset = "1", .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Minimum number of characters in a new password. Existing passwords and imported "
