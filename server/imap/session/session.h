@@ -119,9 +119,9 @@ struct session {
 	struct dialog dialog; /* first */
 
 	enum session_state state;
+	bool mid_fetch; /* a FETCH response was begun and is not finished: no BYE now */
 	struct imap_parser parser;
 	struct command *command; /* being read or run */
-	bool mid_fetch;          /* a FETCH response was begun and is not finished: no BYE now */
 
 	/* The client. */
 	Tm__Asker guest;     /* dialog.who.asker towards other accounts */
@@ -150,6 +150,7 @@ struct session {
 	plain_then *changed_then; /* IDLE: the watched mailbox has changed, or there is room */
 	plain_then *moved_then;
 };
+static_assert(sizeof(struct session) <= 2048, "the allocator's next size costs 512 bytes more");
 
 /* What the sessions of a loop share. */
 struct session_loop {
