@@ -3,7 +3,9 @@ get_filename_component(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../../build/arm64
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${CMAKE_SYSROOT})
+# A test that starts itself again finds the emulator and the libraries in its environment.
+set(CMAKE_CROSSCOMPILING_EMULATOR
+	env TEST_EMULATOR=qemu-aarch64 QEMU_LD_PREFIX=${CMAKE_SYSROOT} qemu-aarch64)
 set(CMAKE_EXE_LINKER_FLAGS_INIT -B${CMAKE_SYSROOT}/linker)
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

@@ -1,13 +1,10 @@
 /* A partition's snapshot goes from a leader to a learner and is installed there: over a network
  * that loses, doubles and reorders, while the leader is written to, with damage, full disks, and
  * death between any two steps (R7, S9, S10). */
+#include "tests/unit/killed_child.h"
 #include "tests/unit/snapshot_world.h"
 
 #include "storage/base/crash_point.h"
-
-#include <sys/wait.h>
-
-#define CHILD_VARIABLE "TIDEMARK_TEST_SNAPSHOT"
 
 /* 50 MB, and the leader is written to all the time: neither side holds more than a window. */
 START_TEST(a_large_partition_is_never_in_memory)
@@ -296,21 +293,6 @@ static struct fixture_dir sub_dir(const struct fixture_dir *d, const char *name)
 	return s;
 }
 
-static void kill_child_at(const struct fixture_dir *dir, const char *point)
-{
-	int status;
-	pid_t child = fork();
-
-	if (child == 0) {
-		setenv("TIDEMARK_CRASH_AT", point, 1);
-		setenv(CHILD_VARIABLE, dir->path, 1);
-		execl("/proc/self/exe", "test_snapshot", NULL);
-		_exit(1);
-	}
-	ck_assert_int_eq(waitpid(child, &status, 0), child);
-	ck_assert_msg(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL, "%s", point);
-}
-
 /* The old state or the new one, whole, and no row of anything else; and then it can go on. */
 START_TEST(killed_between_any_two_steps)
 {
@@ -326,7 +308,7 @@ START_TEST(killed_between_any_two_steps)
 		struct row_place sums[2] = { sum_of(&w.b, 1), sum_of(&w.a, 1) };
 		ck_assert_int_eq(kv_flush(w.a.node.db->state_kv), OK);
 		world_close();
-		kill_child_at(&dir, deaths[i].point);
+		run_child_until_killed(dir.path, deaths[i].point);
 
 		memset(&w.a.p, 0, sizeof(w.a.p));
 		memset(&w.b.p, 0, sizeof(w.b.p));

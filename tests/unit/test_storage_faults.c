@@ -1,14 +1,10 @@
 /* Records that come twice or make no sense, disks that are full or broken, and death between any
  * two steps of a cut. */
+#include "tests/unit/killed_child.h"
 #include "tests/unit/store_node.h"
 
 #include "storage/base/crash_point.h"
 #include "storage/datadir/db.h"
-
-#include <signal.h>
-#include <sys/wait.h>
-
-#define CHILD_VARIABLE "TIDEMARK_TEST_CHILD_DIR"
 
 START_TEST(replay_from_before_changes_nothing)
 {
@@ -198,8 +194,7 @@ START_TEST(what_cannot_be_read_stops_one_partition)
 END_TEST
 
 #if TIDEMARK_HOOKS
-/* The child: writes until it is killed. A program of its own, because RocksDB's threads do not
- * survive a fork. */
+/* The child: writes until it is killed. */
 START_TEST(write_until_killed)
 {
 	struct node n = { 0 };
@@ -225,18 +220,9 @@ static void killed_at(const char *point, unsigned nth)
 {
 	struct node n = { .dir = dir_make() };
 	char at[64];
-	int status;
 
 	snprintf(at, sizeof(at), "%s:%u", point, nth);
-	pid_t child = fork();
-	if (child == 0) {
-		setenv("TIDEMARK_CRASH_AT", at, 1);
-		setenv(CHILD_VARIABLE, n.dir.path, 1);
-		execl("/proc/self/exe", "test_storage_faults", NULL);
-		_exit(1);
-	}
-	ck_assert_int_eq(waitpid(child, &status, 0), child);
-	ck_assert(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+	run_child_until_killed(n.dir.path, at);
 	node_open(&n);
 	ck_assert_uint_eq(flags_of(&n, INBOX).count, applied(&n)); /* S1: one message each */
 	node_close(&n);
