@@ -434,6 +434,9 @@ foreach(name dialog jmap_http jmap_request pop3_session session_basic session_fe
 	set(LIBS_test_${name} tm_play)
 endforeach()
 file(GLOB UNIT CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/unit/test_*.c)
+if(NOT TIDEMARK_SIEVE) # This test starts the worker.
+	list(REMOVE_ITEM UNIT ${CMAKE_SOURCE_DIR}/tests/unit/test_sieve.c)
+endif()
 if(CHECK_FOUND)
 	set(UNIT_HEADER ${CMAKE_SOURCE_DIR}/tests/unit/marks.h)
 	set(UNIT_OPTIONS -Wno-pedantic -Wno-missing-prototypes)
