@@ -475,16 +475,18 @@ END_TEST
 
 struct loader {
 	struct peer_node *from;
-	_Atomic uint64_t sent;
+	_Atomic uint64_t sent, taken;
 	_Atomic bool stop;
 };
 
+/* On a slow machine, an unlimited sender would overflow the peer's queue, which then drops. */
 static void *load_main(void *data)
 {
+	enum { IN_FLIGHT_MAX = 2000 };
 	struct loader *l = data;
 
 	while (!atomic_load(&l->stop)) {
-		for (int i = 0; i < 20; i++)
+		for (int i = 0; i < 20 && l->sent - l->taken < IN_FLIGHT_MAX; i++)
 			peer_send(l->from, LANE_CONTROL, 2, 300, l->sent++);
 		(void)usleep(1000);
 	}
@@ -495,7 +497,6 @@ START_TEST(key_is_exchanged_under_load)
 {
 	struct peer_node a, b;
 	struct loader l = { .from = &a };
-	uint64_t taken = 0;
 	pthread_t thread;
 	const struct {
 		bool at_a;
@@ -515,12 +516,12 @@ START_TEST(key_is_exchanged_under_load)
 		transport_set_keys(n->t, &keys);
 		peer_send(n, LANE_CONTROL, 77, 8, 0); /* is dropped after the keys have changed */
 		peer_await_drops(n, LANE_CONTROL, DROP_NO_PEER, i / 2 + 1);
-		for (uint64_t end = l.sent + 200; taken < end; taken++)
-			ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), taken);
+		for (uint64_t end = l.sent + 200; l.taken < end; l.taken++)
+			ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), l.taken);
 	}
 	atomic_store(&l.stop, true);
 	(void)pthread_join(thread, NULL);
-	for (uint64_t i = taken; i < l.sent; i++) /* all of them, in order */
+	for (uint64_t i = l.taken; i < l.sent; i++) /* all of them, in order */
 		ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), i);
 	ck_assert_uint_eq(metric(b.metrics, "tidemark_peer_sessions_total", "control", NULL), 1);
 	peer_end(&a);
