@@ -13,19 +13,21 @@
 /* Set only in the child, to the directory in which it works. */
 #define CHILD_VARIABLE "TIDEMARK_TEST_CHILD_DIR"
 
-/* The kernel cannot execute a program for another architecture, so TEST_EMULATOR names one that
- * can. */
+/* The kernel cannot execute a program for another architecture, so TEST_EMULATOR names its
+ * emulator. */
 static inline void run_child_until_killed(const char *dir, const char *crash_at)
 {
-	const char *emulator = getenv("TEST_EMULATOR");
 	char self[PATH_MAX] = { 0 };
 	int status;
 
 	ck_assert_int_gt(readlink("/proc/self/exe", self, sizeof(self) - 1), 0);
 	pid_t child = fork();
 	if (child == 0) {
+		/* NOLINTBEGIN(concurrency-mt-unsafe): the child has one thread. */
 		setenv("TIDEMARK_CRASH_AT", crash_at, 1);
 		setenv(CHILD_VARIABLE, dir, 1);
+		const char *emulator = getenv("TEST_EMULATOR");
+		/* NOLINTEND(concurrency-mt-unsafe) */
 		if (emulator != NULL)
 			execlp(emulator, emulator, self, NULL);
 		else
