@@ -622,6 +622,15 @@ static bool put_to_parts(struct lmtp_delivery *d, struct span bytes)
 	return false;
 }
 
+/* Returns the address for the recipient's own X-Original-To, or NULL. If the MTA has not expanded
+ * an alias, that is the address of RCPT. */
+static const char *own_original(const struct lmtp_recipient *r)
+{
+	const char *address = r->original == NULL && r->is_alias ? r->address : r->original;
+
+	return address != NULL && mail_address_is_valid(address) ? address : NULL;
+}
+
 static void put_originals(struct lmtp_delivery *d)
 {
 	for (size_t i = 0; i < d->part_count; i++) {
@@ -649,12 +658,10 @@ struct lmtp_delivery *lmtp_delivery_begin(const struct lmtp_delivery_options *o)
 			      sizeof(*d->parts)); /* they must not move: owners point to them */
 	for (size_t i = 0; i < d->count; i++) {
 		struct lmtp_recipient *r = d->recipients[i];
-		bool has_own_field = !o->has_original && r->original != NULL &&
-				     mail_address_is_valid(r->original);
 
 		r->delivery = d;
 		if (r->state != RECIPIENT_KNOWN)
-			r->part = part_of(d, r, has_own_field ? r->original : NULL);
+			r->part = part_of(d, r, o->has_original ? NULL : own_original(r));
 	}
 	if (d->filtering != NULL && d->part_count > 0)
 		lmtp_copy_set_payer(d->filtering->copy, payer_of(&d->parts[0]));

@@ -67,7 +67,7 @@ struct lmtp_delivery_options {
 	struct lmtp_recipient **recipients; /* taken over, the array (malloc) as well */
 	size_t count;                       /* at least one */
 	struct span head;                   /* what stands before the message */
-	bool has_original;                  /* `head` has the X-Original-To of all recipients */
+	bool has_original;                  /* `head` has the original address of all recipients */
 	uint64_t max_bytes;                 /* of the message itself */
 	struct lmtp_filtering *filtering;   /* taken over; NULL: no script looks at it */
 	struct lmtp_origin *origin;         /* taken over */

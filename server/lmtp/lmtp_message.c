@@ -208,7 +208,7 @@ static void begin_message(struct lmtp_session *s)
 		.recipients = s->recipients,
 		.count = s->recipient_count,
 		.head = buf_span(&head),
-		.has_original = shared_original(s) != NULL,
+		.has_original = lmtp_replies_count(s->replies) == 1 || shared_original(s) != NULL,
 		.max_bytes = lmtp_message_limit(s),
 		.filtering = lmtp_filtering_new(&lmtp_of(s)->filters, s->script_bytes > 0, &sender),
 		.origin = lmtp_origin_new(

@@ -171,6 +171,19 @@ def test_the_owner_of_a_catch_all_sees_the_address_but_others_do_not(s):
     assert "shop@all.example" in trace and "blind@all.example" in trace and ".invalid" not in trace
 
 
+def test_an_alias_that_lmtp_expands_is_shown_despite_a_second_recipient(s):
+    domain, joe, ann = new_domain(s, "joe", "ann")
+    add_alias(s.admin, "info@" + domain, joe)
+    add_domain(s.admin, "any." + domain, catch_all=[joe])
+    for address in "info@" + domain, "shop@any." + domain:
+        assert deliver(s, [address]) == 250 and deliver(s, [ann, address]) == 250
+        assert deliver(s, [ann, address], subject="edited") == 250
+        alone, *with_ann = inbox(s, joe)[-3:]
+        assert "Delivered-To: " + address in alone and "X-Original-To" not in alone
+        assert [mail.count("X-Original-To: %s\r\n" % address) for mail in with_ann] == [1, 1]
+    assert not any("X-Original-To" in mail for mail in inbox(s, ann))
+
+
 # ---- suspensions
 
 def test_a_suspension_defers_what_the_mta_has_accepted(s):

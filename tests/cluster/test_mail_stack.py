@@ -420,11 +420,11 @@ def test_local_deliveries_keep_their_sender(site):
 def test_a_catch_all_shows_its_address_despite_a_second_recipient(site):
     for name in "all@b.example", "two@b.example":
         site.admin.add(name, "pw")
-    site.command("set", "b.example", "--catch-all", "all@b.example")
-    wait_until(lambda: site.mta.rcpt("shop@b.example") == 250)
-    site.mta.send(["shop@b.example", "two@b.example"], message(AUTHOR))
+    # Each loop caches an existing domain, so only a new one has its catch-all everywhere at once.
+    add_domain(site.admin, "all.example", catch_all=["all@b.example"])
+    site.mta.send(["shop@all.example", "two@b.example"], message(AUTHOR))
     site.mta.drain()
-    for name, originals in ("all@b.example", ["shop@b.example"]), ("two@b.example", None):
+    for name, originals in ("all@b.example", ["shop@all.example"]), ("two@b.example", None):
         c = site.cluster.connect(1, clusters.Account(name, "pw", None), "INBOX")
         (_, items), = c.okay("FETCH 1 BODY.PEEK[]").fetches()
         assert email.message_from_bytes(items["BODY[]"]).get_all("X-Original-To") == originals
