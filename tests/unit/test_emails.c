@@ -1,5 +1,6 @@
 /* What RFC 8621 asks of an account's mail, one thing at a time; test_email_model.c has all of it
  * together. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/email_fixture.h"
 
 #include "storage/base/crash_point.h"
@@ -474,7 +475,7 @@ START_TEST(the_first_page_of_a_large_mailbox_takes_no_time)
 	       "%.2f ms, counts %.2f ms; with nothing in memory %.0f ms\n",
 	       count, page, mails, subjects, best_time(TM__READ__WHAT_MAILBOXES, &all), first);
 #ifndef __SANITIZE_THREAD__ /* which makes the code ten times slower */
-	ck_assert_double_lt(page, count > 10000 ? 50 : 10);
+	ck_assert_double_lt(page, cpu_time_limit(count > 10000 ? 50 : 10));
 #endif
 	teardown();
 }

@@ -1,4 +1,5 @@
 /* FUZZY's texts: other forms of a letter, words in any order, and which match is better. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/mail_util.h"
 
 #include "storage/base/err.h"
@@ -188,7 +189,7 @@ START_TEST(long_words_cost_no_more)
 	clock_t began = clock();
 	ck_assert_int_eq(fuzzy_score(&m.source, FUZZY_IN_BODY, span_of(NULL, 0), n, &how), OK);
 	ck_assert_uint_gt(how, 1);
-	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, 30); /* of the processor */
+	assert_cpu_seconds_below(began, 30);
 	mail_close(&m);
 	buf_free(&text);
 	fuzzy_needle_free(&n);

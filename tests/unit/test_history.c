@@ -1,5 +1,6 @@
 /* What happened to an account's mailboxes: rows of table history, who did it, and how much is kept.
  * However the log is cut, the rows are the same. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/history_fixture.h"
 
 #include <time.h>
@@ -218,7 +219,7 @@ START_TEST(a_large_tree_is_renamed)
 	clock_t began = clock();
 	add_entry(&h);
 	look(&h);
-	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, RENAME_MAX_CPU_SECONDS);
+	assert_cpu_seconds_below(began, RENAME_MAX_CPU_SECONDS);
 	ck_assert_uint_gt(h.total, 0);
 	history_free(&h);
 }

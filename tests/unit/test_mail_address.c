@@ -1,4 +1,5 @@
 /* Address lists, good and bad. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/mail_util.h"
 
 #include "storage/mail/address.h"
@@ -234,7 +235,7 @@ START_TEST(very_long_broken_fields_cost_little)
 					      "a@b ",       "a@b<",   "a <b@c ", "@",     "@[,",
 					      "a@b \"(\" ", "a b ",   "x: ",     "(\"",   "<@a,",
 					      "a@b; c ",    "\\(\"<", "a@b@",    "(a) b " };
-	double began = (double)clock() / CLOCKS_PER_SEC;
+	clock_t began = clock();
 
 	for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
 		struct address_list list = { 0 };
@@ -248,7 +249,7 @@ START_TEST(very_long_broken_fields_cost_little)
 		arena_free(&a);
 		buf_free(&text);
 	}
-	ck_assert_msg((double)clock() / CLOCKS_PER_SEC - began < 20, "it is quadratic");
+	assert_cpu_seconds_below(began, 20);
 }
 END_TEST
 

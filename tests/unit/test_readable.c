@@ -1,4 +1,5 @@
 /* test_readable.c: what a person reads of a page or of flowed text, however it is cut. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/mail_util.h"
 #include "tests/unit/random.h"
 
@@ -151,7 +152,7 @@ START_TEST(hostile_pages)
 		buf_free(&text);
 		buf_free(&links);
 	}
-	ck_assert_int_lt((clock() - begun) / CLOCKS_PER_SEC, 30);
+	assert_cpu_seconds_below(begun, 30);
 	arena_free(&a);
 }
 END_TEST

@@ -1,4 +1,6 @@
 /* Folders of an account, and who sees them, as GET /accounts/NAME says it. */
+#include "tests/unit/cpu_time.h"
+
 #include "server/admin/reports/show_folders.h"
 #include "storage/base/mem.h"
 #include "storage/base/right_bits.h"
@@ -33,7 +35,7 @@ START_TEST(many_folders_are_shown_at_once)
 	}
 	clock_t began = clock();
 	json_t *shown = show_folders(&list);
-	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, 30); /* of the processor */
+	assert_cpu_seconds_below(began, 30);
 
 	ck_assert_uint_eq(json_array_size(shown), MANY);
 	for (size_t i = 0; i < MANY; i++)

@@ -1,5 +1,6 @@
 /* What SORT and THREAD are made of: base subjects, the index of a mailbox, threads. Their answers
  * are held by tests/blackbox/test_sort.py; here is what a mailbox over sockets is too slow for. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/mail_util.h"
 #include "tests/unit/random.h"
 
@@ -61,7 +62,7 @@ START_TEST(a_subject_of_many_parts_takes_no_time)
 		ck_assert_uint_le(b.bytes, MIME_FIELD_MAX_BYTES + 8);
 		buf_free(&b);
 	}
-	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, QUICK_SECONDS);
+	assert_cpu_seconds_below(began, QUICK_SECONDS);
 }
 END_TEST
 
@@ -451,7 +452,7 @@ START_TEST(tangled_references_end_soon)
 		}
 		buf_free(&out);
 	}
-	ck_assert_int_lt((clock() - began) / CLOCKS_PER_SEC, QUICK_SECONDS);
+	assert_cpu_seconds_below(began, QUICK_SECONDS);
 	g_free(m);
 	g_free(parents);
 }

@@ -1,4 +1,5 @@
 /* test_view.c: random courses of a session's view against a plain list of messages. */
+#include "tests/unit/cpu_time.h"
 #include "tests/unit/random.h"
 
 #include "server/imap/session/view_cache.h"
@@ -387,7 +388,7 @@ START_TEST(listing_a_view_does_not_visit_each_message)
 
 	for (int i = 0; i < 50; i++)
 		view_uids(&v, &got);
-	ck_assert_int_lt(clock() - began, CLOCKS_PER_SEC);
+	assert_cpu_seconds_below(began, 1);
 	ck_assert(uidset_eq(&got, &all));
 	view_free(&v);
 	uidset_free(&all);
