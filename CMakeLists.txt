@@ -82,12 +82,12 @@ endif()
 find_program(MOLD ld.mold)
 if(MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug)
 	add_link_options(-fuse-ld=mold -Wl,--no-threads)
-	# mold 1.10 lets RELRO begin at .tbss, a few bytes before the segment. If the segment begins a
-	# page, RELRO includes an unmapped page and the program cannot be loaded. mold 2.37 must keep
-	# RELRO, because the Sieve worker crashes without it.
+	# mold 1.10 has two faults with segments that happen to meet a page boundary: RELRO includes
+	# an unmapped page, or the layout changes with the number of segments and the link never ends.
+	# Neither occurs if every segment begins a page.
 	execute_process(COMMAND ${MOLD} --version OUTPUT_VARIABLE MOLD_VERSION)
 	if(MOLD_VERSION MATCHES "^mold 1\\.")
-		add_link_options(-Wl,-z,norelro)
+		add_link_options(-Wl,-z,separate-loadable-segments)
 	endif()
 endif()
 # Functions and lines are named everywhere; variables, which take a fifth of the time to compile, are
