@@ -297,7 +297,9 @@ def test_the_user_database_hangs(make_table):
 def test_the_object_store_hangs(make_table, tmp_path):
     with S3Mock(tmp_path) as store:
         (tmp_path / "cold.yaml").write_text(cold_section({"main": store.store}, cache=0))
-        table = make_table([1, 2], cold=tmp_path / "cold.yaml", args="--collect-after 1")
+        # The option speeds up the packing, but an upload expires after half of this time.
+        table = make_table([1, 2], cold=tmp_path / "cold.yaml",
+                           args="--collect-after %d" % (4 * SLACK))
         wait_packed(table.site.admin, [MAIL] * table.site.mails)
         store.fail("stall")
         table.check(served_within(0) | {BODY: (REFUSED, 10)})
