@@ -107,11 +107,15 @@ class Site:
         self.admin.checked("POST", "/scrub", {})
         wait_until(lambda: not any(n["requested"] for n in
                                    self.admin.checked("GET", "/scrub")["nodes"]), step=0.1)
+        wait_until(self.flush_by_backup, step=0.1)
+        self.record_files()
+        self.stop()
+
+    def flush_by_backup(self):
+        """Returns False if a background change has followed, which stays unflushed for minutes."""
         done = run_tool("backup", "--admin", address(self.admin), "--to", self.vault)
         assert done.returncode == 0, done.stderr
-        self.record_files()
-        wait_until(lambda: self.admin.metrics()["tidemark_log_unflushed_bytes"] == 0, step=0.1)
-        self.stop()
+        return self.admin.metrics()["tidemark_log_unflushed_bytes"] == 0
 
     def record_files(self):
         self.files_seen |= {os.path.relpath(path, self.data) for path in files_below(self.data)
