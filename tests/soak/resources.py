@@ -23,6 +23,8 @@ MIB = 1 << 20
 TOLERANCES = {"memory": (0.1, 8, 150), "threads": (0.05, 3, 30), "descriptors": (0.05, 8, 30),
               "disk": (0.2, 40, 300)}
 STEADY = 12
+# The faults add and remove nodes, so a node's count omits what the links to its peers should take.
+DESCRIPTORS_PER_PEER = 20
 KINDS = ["resource " + name for name in TOLERANCES]
 
 
@@ -82,6 +84,8 @@ class Resources:
                 for name in TOLERANCES:
                     self.series[server, name].clear()
             values = measure(pid, data)
+            if server == "node":
+                values["descriptors"] -= DESCRIPTORS_PER_PEER * (len(cluster.ids()) - 1)
             for name, value in values.items():
                 self.series[server, name].append(value)
             self.tally.say("%s: memory %d MiB, %d threads, %d descriptors, disk %d MiB" % (
