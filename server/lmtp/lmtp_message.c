@@ -29,8 +29,9 @@ static const char *shared_original(const struct lmtp_session *s)
 	return original != NULL && mail_address_is_valid(original) ? original : NULL;
 }
 
-/* RFC 5321, 4.4. With several recipients nothing that names one of them, so that they share it. */
-static void put_head(struct lmtp_session *s, struct buf *out)
+/* RFC 5321, 4.4. With several recipients nothing that names one of them, so that they share it.
+ * Returns whether the head shows the original address of every recipient. */
+static bool put_head(struct lmtp_session *s, struct buf *out)
 {
 	char address[CONN_ADDRESS_BYTES];
 	const char *peer = conn_peer_address(s->dialog.conn, address);
@@ -61,6 +62,7 @@ static void put_head(struct lmtp_session *s, struct buf *out)
 	buf_puts(out, ";\r\n\t");
 	lmtp_put_date(out);
 	buf_puts(out, "\r\n");
+	return original != NULL || only != NULL;
 }
 
 static void on_ready(void *data)
@@ -202,13 +204,13 @@ static void begin_message(struct lmtp_session *s)
 
 	buf_put_span(&name, buf_span(&s->name));
 	buf_putc(&name, '\0');
-	put_head(s, &head);
+	bool has_original = put_head(s, &head);
 	const struct lmtp_delivery_options o = {
 		.front = s->dialog.client.front,
 		.recipients = s->recipients,
 		.count = s->recipient_count,
 		.head = buf_span(&head),
-		.has_original = lmtp_replies_count(s->replies) == 1 || shared_original(s) != NULL,
+		.has_original = has_original,
 		.max_bytes = lmtp_message_limit(s),
 		.filtering = lmtp_filtering_new(&lmtp_of(s)->filters, s->script_bytes > 0, &sender),
 		.origin = lmtp_origin_new(
