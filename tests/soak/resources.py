@@ -88,8 +88,8 @@ class Resources:
                 values["descriptors"] -= DESCRIPTORS_PER_PEER * (len(cluster.ids()) - 1)
             for name, value in values.items():
                 self.series[server, name].append(value)
-            self.tally.say("%s: memory %d MiB, %d threads, %d descriptors, disk %d MiB" % (
-                server, *values.values()))
+            self.tally.say("%s: memory %d MiB, %d threads, %d descriptors (without peers), "
+                           "disk %d MiB" % (server, *values.values()))
         self.series["store", "disk"].append(
             sum(map(len, self.site.store.objects.copy().values())) // MIB)
 
