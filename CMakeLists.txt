@@ -84,7 +84,8 @@ if(MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug)
 	add_link_options(-fuse-ld=mold -Wl,--no-threads)
 	# mold 1.10 has two faults with segments that happen to meet a page boundary: RELRO includes
 	# an unmapped page, or the layout changes with the number of segments and the link never ends.
-	# Neither occurs if every segment begins a page.
+	# Neither occurs if every segment begins a page. Keep RELRO: without it, the Sieve worker
+	# crashes if mold 2.37 has linked it.
 	execute_process(COMMAND ${MOLD} --version OUTPUT_VARIABLE MOLD_VERSION)
 	if(MOLD_VERSION MATCHES "^mold 1\\.")
 		add_link_options(-Wl,-z,separate-loadable-segments)
