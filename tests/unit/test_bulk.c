@@ -10,7 +10,7 @@
 #include <dirent.h>
 #include <glib.h>
 
-enum { BODIES = 200, CHUNK_MAX = 48 << 10, PASS_STEPS = 310, SOON_STEPS = 10 };
+enum { BODIES = 200, CHUNK_MAX = 48 << 10, PASS_STEPS = 310, SOON_STEPS = 10, PATTERN_BYTES = 128 };
 
 struct node {
 	struct fixture_dir dir;
@@ -77,8 +77,11 @@ static struct span body_of(uint32_t i, char *at)
 {
 	size_t bytes = i % 3 == 0 ? 100 : BULK_CHUNK_MIN_BYTES + i * 7 % (CHUNK_MAX / 4);
 
-	for (size_t k = 0; k < bytes; k++)
+	/* The pattern repeats, and under a sanitizer a copy costs much less than single bytes. */
+	for (size_t k = 0; k < MIN(bytes, PATTERN_BYTES); k++)
 		at[k] = (char)(i * 31 + k * k);
+	for (size_t done = PATTERN_BYTES; done < bytes; done *= 2)
+		memcpy(at + done, at, MIN(done, bytes - done));
 	return span_of(at, bytes);
 }
 
