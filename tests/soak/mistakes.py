@@ -2,7 +2,10 @@
 import subprocess
 import sys
 
+import sessions
+from faults import VETERAN
 from lib.server import with_hooks
+from sites import Node
 
 # The mistake (storage/base/mistakes.c), and the beginning of the failure that it must cause.
 MISTAKES = {
@@ -10,6 +13,15 @@ MISTAKES = {
     "expunge-keeps-usage": "audit quota: user",
     "lmtp-leaks-descriptors": "resource descriptors: that of the node",
 }
+LEAKING_SESSIONS = 10
+
+
+def provoke(site, mistake):
+    """Repeats the leak after a round. On a slow machine, the clients cause it too rarely."""
+    if mistake == "lmtp-leaks-descriptors":
+        for _ in range(LEAKING_SESSIONS):
+            with sessions.lmtp(Node(site, VETERAN)):
+                pass
 
 
 def run(seed):

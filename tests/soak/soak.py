@@ -90,6 +90,7 @@ class Soak:
             self.tally.say("round %d, at %s" % (number, time.strftime("%T", time.gmtime())))
             self.play_round(seconds, self.seed + number, is_last)
             self.pause()
+            mistakes.provoke(self.site, self.options.mistake)
             self.resources.sample()
         self.finish()
 
