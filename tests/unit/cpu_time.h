@@ -7,16 +7,12 @@
 #include <glib.h>
 #include <time.h>
 
-enum { EMULATOR_SLOWDOWN = 20, TSAN_SLOWDOWN = 10 };
+enum { EMULATOR_SLOWDOWN = 20 };
 
 /* Returns the limit for this run, in the unit of `native_limit`. */
 static inline double cpu_time_limit(double native_limit)
 {
-#ifdef __SANITIZE_THREAD__
-	return native_limit * TSAN_SLOWDOWN;
-#else
 	return g_getenv("TEST_EMULATOR") != NULL ? native_limit * EMULATOR_SLOWDOWN : native_limit;
-#endif
 }
 
 /* `began` is a result of clock(). */

@@ -474,7 +474,9 @@ START_TEST(the_first_page_of_a_large_mailbox_takes_no_time)
 	printf("emails: of %u mails a first page takes %.2f ms, its mails %.2f ms, by subject "
 	       "%.2f ms, counts %.2f ms; with nothing in memory %.0f ms\n",
 	       count, page, mails, subjects, best_time(TM__READ__WHAT_MAILBOXES, &all), first);
+#ifndef __SANITIZE_THREAD__ /* which makes the code ten times slower */
 	ck_assert_double_lt(page, cpu_time_limit(count > 10000 ? 50 : 10));
+#endif
 	teardown();
 }
 END_TEST
