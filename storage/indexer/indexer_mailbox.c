@@ -24,6 +24,14 @@ static int may_go_on(const struct indexer *x)
 	return indexer_has_room(x) ? OK : ERR_NO_SPACE;
 }
 
+/* Returns whether more urgent work waits for this thread. A turn lasts as long as mail arrives, so
+ * that work could otherwise wait for ever. */
+static bool must_yield(const struct indexer *x)
+{
+	return atomic_load(&x->erasure) != NULL || indexer_rebuild_is_pending(x) ||
+	       (!x->hurries && text_index_is_wanted(x->o.index, x->shard));
+}
+
 static int read_body(void *data, uint64_t offset, size_t bytes, struct buf *out)
 {
 	struct indexer *x = data;
@@ -206,7 +214,7 @@ int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_sc
 	if (rc <= 0)
 		return rc;
 	do {
-		if (!thorough && !x->hurries && text_index_is_wanted(x->o.index, x->shard))
+		if (!thorough && must_yield(x))
 			return ERR_BUSY;
 		rc = open_intact_rows(x, p, &l.snapshot);
 		if (rc == OK)
@@ -272,7 +280,7 @@ int indexer_mailbox(struct indexer *x, const struct waiting *w)
 
 	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */
 	while (rc == OK && (rc = indexer_sort(x, m)) == OK) {
-		if (!x->hurries && text_index_is_wanted(x->o.index, x->shard)) {
+		if (must_yield(x)) {
 			rc = ERR_BUSY;
 			break;
 		}

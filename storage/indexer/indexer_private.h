@@ -129,7 +129,7 @@ void indexer_give_way(void *indexer);
 /* It waits for its turn from now on. */
 void indexer_wait(struct indexer *x, const struct waiting *news);
 
-/* One segment after the other, until nothing is missing. ERR_BUSY: another mailbox is wanted.
+/* One segment after the other, until nothing is missing. ERR_BUSY: more urgent work waits.
  * ERR_WOULD_WAIT, ERR_UNAVAILABLE: the next body is cold, and may not or cannot be read now. */
 int indexer_mailbox(struct indexer *x, const struct waiting *w);
 
@@ -141,8 +141,7 @@ void indexer_cold_defer(struct indexer *x, struct waiting *w, bool has_failed);
 
 /* Which segments are rewritten, in addition to neighbours of a similar size. */
 enum merge_scope { MERGE_NEIGHBOURS, MERGE_HALF_DELETED, MERGE_ANY_DELETED };
-/* All slices of an account's merges that are due. ERR_BUSY: a mailbox is wanted; this comes later.
- */
+/* All slices of an account's merges that are due. ERR_BUSY: more urgent work waits. */
 int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_scope scope);
 /* The merges of one account, while no mailbox has its turn. False: none is due. */
 bool indexer_merge_next(struct indexer *x);

@@ -234,6 +234,51 @@ static void take_turn(const struct node *n)
 	text_index_release(n->db->index, w.key.partition);
 }
 
+struct interrupted_node {
+	struct node node;
+	struct index_erasure *erasure; /* NULL: request a rebuild instead */
+};
+
+static void add_mails_and_interrupt(void *data)
+{
+	struct interrupted_node *n = data;
+
+	add_three_mails(&n->node);
+	if (n->erasure != NULL)
+		indexer_erase(n->node.db->indexer, n->erasure);
+	else
+		indexer_rebuild(n->node.db->indexer);
+}
+
+START_TEST(arriving_mail_delays_no_erasure_and_no_rebuild)
+{
+	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
+	struct kv_erasure progress = { 0 };
+	struct index_erasure erasure = { .progress = &progress };
+	struct interrupted_node n = { .erasure = _i == 0 ? &erasure : NULL };
+	struct fixture_dir dir = dir_make();
+
+	maker_init(&n.node.maker);
+	node_open(&n.node, &dir);
+	maker_begin(&n.node.maker, 10);
+	put_account(&n.node.maker, 1, "joe");
+	put_mailbox(&n.node.maker, 1, 1, "INBOX");
+	node_write(&n.node);
+	add_mail(&n.node, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
+	text_index_pause_by(n.node.db->index, add_mails_and_interrupt, &n);
+	ck_assert_int_eq(indexer_mailbox(n.node.db->indexer, &w), ERR_BUSY);
+	ck_assert_uint_eq(known(&n.node, 1), 1);
+	ck_assert_int_eq(db_start(n.node.db), OK);
+	await(n.erasure != NULL ? atomic_load(&erasure.is_done)
+				: !indexer_rebuild_is_pending(n.node.db->indexer));
+	await(known(&n.node, 1) == 4);
+	ck_assert_uint_eq(find(&n.node, 1, "oxen"), 2 + 3 + 4);
+	node_close(&n.node);
+	arena_free(&n.node.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
 /* Opens a node whose indexer does not run, and leaves it a merge to do. */
 static void open_with_merge_due(struct node *n, const struct fixture_dir *dir)
 {
@@ -402,6 +447,7 @@ int main(void)
 	tcase_add_test(t, it_follows_what_is_stored);
 	tcase_add_test(t, it_prepares_what_is_sorted);
 	tcase_add_test(t, what_comes_during_a_turn_is_prepared_for_sorting);
+	tcase_add_loop_test(t, arriving_mail_delays_no_erasure_and_no_rebuild, 0, 2);
 	tcase_add_test(t, a_partition_that_leaves_and_returns_loses_no_word);
 	tcase_add_test(t, a_merge_takes_no_replaced_row_for_a_deleted_message);
 	tcase_add_test(t, it_waits_while_the_disk_is_short);
