@@ -55,6 +55,18 @@ static void node_write(struct node *n)
 	ck_assert_int_eq(atomic_load(&n->f.error), OK);
 }
 
+/* Mailbox 1 is the account's INBOX. */
+static void add_account(struct node *n, uint32_t mailboxes)
+{
+	ck_assert_uint_le(mailboxes, 2);
+	maker_begin(&n->maker, 10);
+	put_account(&n->maker, 1, "joe");
+	put_mailbox(&n->maker, 1, 1, "INBOX");
+	if (mailboxes == 2)
+		put_mailbox(&n->maker, 1, 2, "b");
+	node_write(n);
+}
+
 static void add_mail(struct node *n, uint64_t mailbox, uint32_t uid, const char *text)
 {
 	struct buf shape = { 0 };
@@ -104,11 +116,7 @@ START_TEST(it_follows_what_is_stored)
 
 	maker_init(&n.maker);
 	node_start(&n, &dir);
-	maker_begin(&n.maker, 10);
-	put_account(&n.maker, 1, "joe");
-	put_mailbox(&n.maker, 1, 1, "INBOX");
-	put_mailbox(&n.maker, 1, 2, "b");
-	node_write(&n);
+	add_account(&n, 2);
 	add_mail(&n, 1, 1, "Subject: a\r\n\r\nquick foxes\r\n");
 	add_mail(&n, 2, 1, "Subject: b\r\n\r\nslow oxen\r\n");
 	await(known(&n, 1) == 1 && known(&n, 2) == 1);
@@ -164,10 +172,7 @@ START_TEST(it_prepares_what_is_sorted)
 	(void)setenv("TIDEMARK_SORT_CHUNK_MESSAGES", "3", 1);
 	maker_init(&n.maker);
 	node_start(&n, &dir);
-	maker_begin(&n.maker, 10);
-	put_account(&n.maker, 1, "joe");
-	put_mailbox(&n.maker, 1, 1, "INBOX");
-	node_write(&n);
+	add_account(&n, 1);
 	for (uint32_t uid = 1; uid <= 8; uid++) {
 		(void)snprintf(text, sizeof(text), "Subject: Re: s%u\r\n\r\nfoxes\r\n", uid % 2);
 		add_mail(&n, 1, uid, text);
@@ -209,10 +214,7 @@ START_TEST(what_comes_during_a_turn_is_prepared_for_sorting)
 	(void)setenv("TIDEMARK_SORT_CHUNK_MESSAGES", "3", 1);
 	maker_init(&n.maker);
 	node_open(&n, &dir);
-	maker_begin(&n.maker, 10);
-	put_account(&n.maker, 1, "joe");
-	put_mailbox(&n.maker, 1, 1, "INBOX");
-	node_write(&n);
+	add_account(&n, 1);
 	add_mail(&n, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
 	text_index_pause_by(n.db->index, add_three_mails, &n);
 	ck_assert_int_eq(indexer_mailbox(n.db->indexer, &w), OK);
@@ -260,10 +262,7 @@ START_TEST(arriving_mail_delays_no_erasure_and_no_rebuild)
 
 	maker_init(&n.node.maker);
 	node_open(&n.node, &dir);
-	maker_begin(&n.node.maker, 10);
-	put_account(&n.node.maker, 1, "joe");
-	put_mailbox(&n.node.maker, 1, 1, "INBOX");
-	node_write(&n.node);
+	add_account(&n.node, 1);
 	add_mail(&n.node, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
 	text_index_pause_by(n.node.db->index, add_mails_and_interrupt, &n);
 	ck_assert_int_eq(indexer_mailbox(n.node.db->indexer, &w), ERR_BUSY);
@@ -284,10 +283,7 @@ static void open_with_merge_due(struct node *n, const struct fixture_dir *dir)
 {
 	maker_init(&n->maker);
 	node_open(n, dir);
-	maker_begin(&n->maker, 10);
-	put_account(&n->maker, 1, "joe");
-	put_mailbox(&n->maker, 1, 1, "INBOX");
-	node_write(n);
+	add_account(n, 1);
 	for (uint32_t uid = 1; uid <= INDEX_MERGE_SEGMENTS; uid++) {
 		add_mail(n, 1, uid, "Subject: a\r\n\r\nfoxes\r\n");
 		take_turn(n);
@@ -342,10 +338,7 @@ START_TEST(it_waits_while_the_disk_is_short)
 
 	maker_init(&n.maker);
 	node_open(&n, &dir);
-	maker_begin(&n.maker, 10);
-	put_account(&n.maker, 1, "joe");
-	put_mailbox(&n.maker, 1, 1, "INBOX");
-	node_write(&n);
+	add_account(&n, 1);
 	add_mail(&n, 1, 1, "Subject: a\r\n\r\nquick foxes\r\n");
 	(void)room_refused(n.db->room);
 	ck_assert_int_eq(indexer_mailbox(n.db->indexer, &w), ERR_NO_SPACE);
@@ -372,11 +365,7 @@ START_TEST(what_is_searched_comes_first)
 	(void)setenv("TIDEMARK_INDEX_QUIET_MILLISECONDS", "4000000000", 1);
 	maker_init(&n.maker);
 	node_open(&n, &dir);
-	maker_begin(&n.maker, 10);
-	put_account(&n.maker, 1, "joe");
-	put_mailbox(&n.maker, 1, 1, "INBOX");
-	put_mailbox(&n.maker, 1, 2, "b");
-	node_write(&n);
+	add_account(&n, 2);
 	add_mail(&n, 2, 1, "Subject: b\r\n\r\nslow oxen\r\n");
 	text_index_want(n.db->index, box);
 	text_index_want(n.db->index, box);
@@ -413,10 +402,7 @@ START_TEST(many_mails_do_not_wait)
 	await(atomic_load(&n.db->indexer->looked_at[0]) != 0);
 	text_index_want(n.db->index, (struct indexed_mailbox){ { 0 }, { 2 }, 1002, { 1 } });
 	await(!text_index_is_wanted(n.db->index, 0));
-	maker_begin(&n.maker, 10);
-	put_account(&n.maker, 1, "joe");
-	put_mailbox(&n.maker, 1, 1, "INBOX");
-	node_write(&n);
+	add_account(&n, 1);
 	for (uint32_t uid = 1; uid <= INDEX_TURN_MESSAGES; uid++)
 		add_mail(&n, 1, uid, "Subject: a\r\n\r\nquick foxes\r\n");
 	await(known(&n, 1) == INDEX_TURN_MESSAGES);
