@@ -294,5 +294,7 @@ int indexer_mailbox(struct indexer *x, const struct waiting *w)
 			rc = merge_later(x, w->key.partition, w->account);
 	}
 	g_array_free(mails, TRUE);
+	if (rc == ERR_BUSY && x->hurries)
+		text_index_want(x->o.index, m); /* It keeps its priority for its next turn. */
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }

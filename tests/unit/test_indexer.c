@@ -257,7 +257,8 @@ START_TEST(arriving_mail_delays_no_erasure_and_no_rebuild)
 	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
 	struct kv_erasure progress = { 0 };
 	struct index_erasure erasure = { .progress = &progress };
-	struct interrupted_node n = { .erasure = _i == 0 ? &erasure : NULL };
+	struct interrupted_node n = { .erasure = _i % 2 == 0 ? &erasure : NULL };
+	const bool is_searched = _i >= 2;
 	struct fixture_dir dir = dir_make();
 
 	maker_init(&n.node.maker);
@@ -265,8 +266,10 @@ START_TEST(arriving_mail_delays_no_erasure_and_no_rebuild)
 	add_account(&n.node, 1);
 	add_mail(&n.node, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
 	text_index_pause_by(n.node.db->index, add_mails_and_interrupt, &n);
+	n.node.db->indexer->hurries = is_searched;
 	ck_assert_int_eq(indexer_mailbox(n.node.db->indexer, &w), ERR_BUSY);
 	ck_assert_uint_eq(known(&n.node, 1), 1);
+	ck_assert(text_index_is_wanted(n.node.db->index, 0) == is_searched);
 	ck_assert_int_eq(db_start(n.node.db), OK);
 	await(n.erasure != NULL ? atomic_load(&erasure.is_done)
 				: !indexer_rebuild_is_pending(n.node.db->indexer));
@@ -433,7 +436,7 @@ int main(void)
 	tcase_add_test(t, it_follows_what_is_stored);
 	tcase_add_test(t, it_prepares_what_is_sorted);
 	tcase_add_test(t, what_comes_during_a_turn_is_prepared_for_sorting);
-	tcase_add_loop_test(t, arriving_mail_delays_no_erasure_and_no_rebuild, 0, 2);
+	tcase_add_loop_test(t, arriving_mail_delays_no_erasure_and_no_rebuild, 0, 4);
 	tcase_add_test(t, a_partition_that_leaves_and_returns_loses_no_word);
 	tcase_add_test(t, a_merge_takes_no_replaced_row_for_a_deleted_message);
 	tcase_add_test(t, it_waits_while_the_disk_is_short);
