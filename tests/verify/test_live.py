@@ -113,8 +113,10 @@ def test_a_server_that_is_killed_meanwhile(server, tmp_path):
 
 def test_a_node_that_is_gone_for_good(server):
     code, v, err = verdict(start(*account(server.ports["imap"]), "--server", "127.0.0.1:1",
-                                 "--seconds", 1, "--only", "notes"))
+                                 "--seconds", 1, "--only", "notes,replicas",
+                                 "--guests", "ann", "joe"))
     assert code == 0 and v["workloads"]["notes"]["ok"] > 5, err
+    assert v["notes"]["replicas compared with the mailbox"] > 0
 
 
 class Liar:

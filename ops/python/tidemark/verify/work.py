@@ -1,4 +1,5 @@
 """work.py: what all workloads share: clients that break, come back and write down what they did."""
+import contextlib
 import random
 import threading
 import time
@@ -80,8 +81,15 @@ class Client:
             self.hang_up()
             self.run.over.wait(self.rng.uniform(*BACKOFF))
 
-    def connect(self):
-        """One attempt; the next is another endpoint's."""
+    def connect(self) -> None:
+        """Tries each endpoint once. A comparison needs several connections in a row, and would
+        otherwise never succeed while a node is down."""
+        for _ in self.run.target.endpoints[1:]:
+            with contextlib.suppress(Lost):
+                return self.connect_to_next()
+        self.connect_to_next()
+
+    def connect_to_next(self) -> None:
         self.endpoint += 1
         self.conns += 1
         op = self.begin("connect", None, "LOGIN")

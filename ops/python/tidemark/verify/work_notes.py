@@ -27,7 +27,6 @@ def prepare(setup: Setup) -> None:
 def finish(setup: Setup) -> None:
     """A last look, in a new session."""
     last = Noter(setup.run, 0)
-    last.endpoint = setup.endpoint - 1  # the one that answers; others may be gone for good
     last.connect()
     last.opened()
     last.hang_up()
