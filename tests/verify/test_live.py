@@ -134,17 +134,37 @@ class Liar:
             for a, b, lie in ((client, there, False), (there, client, True)):
                 threading.Thread(target=self.copy, args=(a, b, lie), daemon=True).start()
 
-    @staticmethod
-    def copy(a, b, lie):
+    def alter(self, line):
+        return line.partition(b" ")[0] + b" OK done\r\n" if b"[MODIFIED" in line else line
+
+    def copy(self, a, b, lie):
         with a.makefile("rb") as lines:
             for line in lines:
-                if lie and b"[MODIFIED" in line:
-                    line = line.partition(b" ")[0] + b" OK done\r\n"
                 try:
-                    b.sendall(line)
+                    b.sendall(self.alter(line) if lie else line)
                 except OSError:
                     return
         b.close()
+
+
+class CutOff(Liar):
+    """Accepts logins, but refuses every SELECT after the one that prepares the run."""
+
+    is_prepared = False
+
+    def alter(self, line):
+        if b"[READ-WRITE]" in line:
+            if self.is_prepared:
+                return line.partition(b" ")[0] + b" NO [UNAVAILABLE] no leader\r\n"
+            self.is_prepared = True
+        return line
+
+
+def test_a_node_that_opens_no_mailbox(server):
+    node = "127.0.0.1:%d" % CutOff(server.ports["imap"]).listener.getsockname()[1]
+    code, v, err = verdict(start(*account(server.ports["imap"]), "--server", node,
+                                 "--seconds", 1, "--only", "notes"))
+    assert code == 0 and v["workloads"]["notes"]["ok"] > 5, err
 
 
 def test_a_server_that_lies(server):

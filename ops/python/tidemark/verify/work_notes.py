@@ -27,6 +27,7 @@ def prepare(setup: Setup) -> None:
 def finish(setup: Setup) -> None:
     """A last look, in a new session."""
     last = Noter(setup.run, 0)
+    last.endpoint = setup.endpoint - 1  # Each retry moves `setup` to another endpoint.
     last.connect()
     last.opened()
     last.hang_up()
