@@ -44,8 +44,8 @@ class Tally:
             yield
         except Wrong as e:
             self.fail(kind, str(e))
-        except Exception:
-            self.fail(kind, traceback.format_exc()[-5000:])
+        except Exception as e:  # The record of the long run keeps only the first line.
+            self.fail(kind, "%s\n%s" % (repr(e)[:500], traceback.format_exc()[-5000:]))
 
     def must_stop(self):
         """Returns False as long as the failures leave the model and the site usable."""
