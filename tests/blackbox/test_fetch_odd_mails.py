@@ -143,7 +143,8 @@ def test_our_mails(c, first):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("folder", sorted(mails.others()))
+@pytest.mark.skipif(not mails.others(), reason="no mails lie beside the checkout")
+@pytest.mark.parametrize("folder", sorted(mails.others()) or [None])
 def test_mails_beside_the_checkout(c, folder):
     check(c, mails.others()[folder])
 
