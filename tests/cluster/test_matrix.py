@@ -47,6 +47,16 @@ def test_a_session_that_hangs_is_noticed_unless_its_node_was_hit(excused, errors
     assert len(clients.read(history, {"here": 1}, excused).errors) == errors
 
 
+@pytest.mark.parametrize("sizes, seconds, errors", [([300000], 10, 0), ([180, 180], 10, 0),
+                                                    ([180], 10, 1), ([180, 180], 4, 1)])
+def test_only_a_stalled_upload_may_expire(sizes, seconds, errors, tmp_path):
+    history = tmp_path / "history"
+    op = dict(s="here", c="c1", k="append", w="appends", cmd="APPEND", t0=0, t1=seconds, r="NO",
+              code="UNAVAILABLE", sizes=sizes)
+    history.write_text(json.dumps({"began": 0}) + "\n" + json.dumps(op) + "\n")
+    assert len(clients.read(history, {"here": 1}, [], upload_seconds=5).errors) == errors
+
+
 @pytest.fixture(scope="module")
 def played():
     m = matrix.Matrix()

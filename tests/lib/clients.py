@@ -38,12 +38,18 @@ def read(path, endpoints, excused, has_damage=False, upload_seconds=float("inf")
             listed = len(op.get("list") or ()) if has_damage else 0
             hung = not excuses and end - start > ANSWER_LIMIT + listed * DAMAGED_MESSAGE_SECONDS
             has_expired = op.get("code") == "UNAVAILABLE" and end - start > upload_seconds and \
-                sum(op.get("sizes", ())) > INLINE_MAX_BYTES
+                is_upload(op.get("sizes", []))
             if hung or is_error(op) and not any(excuses) and not has_expired:
                 errors.append("[%.3f %.3f] node %s, %s %s: %s %s" % (
                     op["t0"], op["t1"], node, op["c"], op["cmd"], op["r"],
                     op.get("why") or op.get("code")))
     return Told(count, sorted(longest, reverse=True)[:3], errors)
+
+
+def is_upload(sizes):
+    """Returns whether an APPEND of these messages sends chunks ahead, which can expire. It does so
+    for each message after the first, however small."""
+    return len(sizes) > 1 or sum(sizes) > INLINE_MAX_BYTES
 
 
 def is_error(op):

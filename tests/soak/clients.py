@@ -291,6 +291,7 @@ class Client(threading.Thread):
         """Uploads stay for a while, so large ones would make the disk usage grow."""
         j, place = self.jmap, self.new_place()
         message, data, kind = self.new_message(sizes=("tiny", "small", "medium", "chunked"))
+        self.is_uploading = True  # JMAP stores even small messages in chunks.
         expires = time.monotonic() + COLLECT_SECONDS
         email = {"blobId": j.upload(data), "mailboxIds": {j.folders[place.folder]: True},
                  "keywords": {FLAGS[flag]: True for flag in place.flags}}

@@ -12,7 +12,7 @@ from tally import require
 BROKEN = (OSError, EOFError, http.client.HTTPException, imapc.Closed)
 # How the protocols, and the assertions of their clients, report a temporary failure.
 TEMPORARY = re.compile(r"\[UNAVAILABLE\]|no answer within|<4\d\d |SYS/TEMP|TRYLATER|<BYE |"
-                       r"serverUnavailable|\b503\b|TEMP |temp|DEFER|\b4\d\d 4\.")
+                       r"serverUnavailable|account is busy|\b503\b|TEMP |temp|DEFER|\b4\d\d 4\.")
 HTTP_LOGIN_SECONDS = 300  # for which a node remembers a login
 
 
