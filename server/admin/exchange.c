@@ -228,12 +228,13 @@ static void run_on_worker(struct job *j, unsigned thread)
 	}
 	if (r->status == 0 && !x->awaits_body && r->turn != TURN_WANTED)
 		request_error(r, HTTP_INTERNAL_ERROR, "the handler has not answered");
-	if (audit_entry_store(x->all->accounts, r, x->method)) {
-		r->suspended = false;
-		return;
-	}
-	if (r->status != 0)
+	if (r->status != 0 && r->turn != TURN_GIVEN) { /* EX4 */
+		if (audit_entry_store(x->all->accounts, r, x->method)) {
+			r->suspended = false;
+			return;
+		}
 		complete_response(x);
+	}
 	inbox_force_one(loop_inbox(x->all->loop), &x->returned);
 }
 
@@ -346,6 +347,20 @@ static void queue_for_turn(struct exchange *x)
 	exchange_resume(&x->request);
 }
 
+/* EX4 */
+static void end_turn(struct exchange *x)
+{
+	struct exchanges *all = x->all;
+
+	assert(x->request.status != 0);
+	fair_release(all->queue, &x->lengthy.share, 1);
+	fair_release(all->running, &x->turn, 1);
+	all->turns--;
+	x->request.turn = TURN_NONE;
+	exchange_resume(&x->request);
+	give_turns(all);
+}
+
 static void on_returned(struct message *m, void *loop)
 {
 	struct exchange *x = EXCHANGE_OF(m, returned);
@@ -358,10 +373,8 @@ static void on_returned(struct message *m, void *loop)
 		return;
 	}
 	if (x->request.turn == TURN_GIVEN) {
-		fair_release(all->queue, &x->lengthy.share, 1);
-		fair_release(all->running, &x->turn, 1);
-		all->turns--;
-		give_turns(all);
+		end_turn(x);
+		return;
 	}
 	all->away--;
 	if (x->request.status != 0)

@@ -12,7 +12,9 @@
  *        return.
  *   EX3  At most EXCHANGE_TURNS lengthy operations run at a time. The others wait with the loop.
  *        They are refined on a thread of their own, so that they delay no other request.
- *        Users take turns (fair.h), and customers leave one turn for staff. */
+ *        Users take turns (fair.h), and customers leave one turn for staff.
+ *   EX4  A request gives up its turn before it stores its audit entry, which can take 40 s if the
+ *        account's partition commits nothing. */
 #ifndef SERVER_ADMIN_EXCHANGE_H
 #define SERVER_ADMIN_EXCHANGE_H
 

@@ -44,6 +44,8 @@ static struct {
 	struct read_call *histories; /* held back while `hold` is set */
 	_Atomic unsigned history_reads;
 	_Atomic unsigned history_answers;
+	struct op_call *audit_entries; /* held back until release_audit_entries() */
+	_Atomic unsigned audit_entry_count;
 	_Atomic uint64_t latest_command_ms; /* of all reads: when their deadlines began */
 	char last[64];                      /* op */
 	char last_read[64];                 /* account */
@@ -80,6 +82,12 @@ static inline void look_at_verifiers(Tm__Verifier **v, size_t n)
 void router_op(struct router *r, struct op_call *c)
 {
 	(void)r;
+	if (c->op.what_case == TM__OP__WHAT_NOTE_AUDIT) {
+		c->next = fake.audit_entries;
+		fake.audit_entries = c;
+		fake.audit_entry_count++;
+		return;
+	}
 	fake.op = c;
 	(void)snprintf(fake.last, sizeof(fake.last), "%d %s", (int)c->op.what_case, c->op.account);
 	if (c->op.what_case == TM__OP__WHAT_CREATE_ACCOUNT)
@@ -92,6 +100,19 @@ void router_op(struct router *r, struct op_call *c)
 		fake.held = true;
 	else
 		loop_defer(loop, &fake.deferred, answer);
+}
+
+static inline void release_audit_entries(struct message *m, void *data)
+{
+	Tm__OpResult result = TM__OP_RESULT__INIT;
+
+	(void)m;
+	(void)data;
+	result.outcome = TM__OUTCOME__DONE;
+	for (struct op_call *c; (c = fake.audit_entries) != NULL;) {
+		fake.audit_entries = c->next;
+		front_sink()->op_done(front, c, &result);
+	}
 }
 
 static inline void answer_account_row(struct read_call *c)

@@ -216,6 +216,30 @@ START_TEST(lengthy_requests_take_turns)
 }
 END_TEST
 
+/* A partition may answer reads, but commit nothing (R16). With _i == 1, the listener closes. */
+START_TEST(a_request_that_waits_for_its_audit_entry_has_no_turn)
+{
+	static struct message release;
+	int fds[2 * EXCHANGE_TURNS];
+
+	router_takes_audit_entries = true;
+	for (size_t i = 0; i < G_N_ELEMENTS(fds); i++) {
+		fds[i] = dial();
+		send_request(fds[i],
+			     i % 2 ? "GET /accounts/joe/trace" : "GET /accounts/joe/history", "",
+			     NULL);
+	}
+	await(fake.audit_entry_count == G_N_ELEMENTS(fds));
+	if (_i == 1)
+		admin_close(&admin);
+	release = (struct message){ .deliver = release_audit_entries };
+	ck_assert_int_eq(loop_post_one(loop, &release), OK);
+	for (size_t i = 0; i < G_N_ELEMENTS(fds); i++)
+		ck_assert_int_eq(read_reply(fds[i]) == 200, _i == 0);
+	router_takes_audit_entries = false;
+}
+END_TEST
+
 START_TEST(a_port_is_taken_once)
 {
 	const struct admin_options o = { .address = "127.0.0.1", .port = admin_port(admin) };
@@ -245,6 +269,7 @@ int main(void)
 	tcase_add_test(t, requests_do_not_wait_for_each_other);
 	tcase_add_test(t, clients_and_server_may_go_away_meanwhile);
 	tcase_add_loop_test(t, lengthy_requests_take_turns, 0, 2);
+	tcase_add_loop_test(t, a_request_that_waits_for_its_audit_entry_has_no_turn, 0, 2);
 	tcase_add_test(t, a_port_is_taken_once);
 	suite_add_tcase(suite, t);
 	SRunner *r = srunner_create(suite);

@@ -12,10 +12,13 @@ bool router_remembers(const struct router *r)
 	return false;
 }
 
+/* Most fake routers take only the op that a test expects. */
+static _Atomic bool router_takes_audit_entries;
+
 bool router_knows(const struct router *r, enum feature f)
 {
 	(void)r;
-	return f != FEATURE_AUDIT; /* The fake routers take only the op that a test expects. */
+	return f != FEATURE_AUDIT || router_takes_audit_entries;
 }
 
 int router_owner_loop(const struct router *r, const char *account)
