@@ -5,6 +5,7 @@ To add a request, write its method and give it a weight in one of the tables.
 """
 import contextlib
 import random
+import re
 import socket
 import threading
 import time
@@ -33,6 +34,8 @@ NODE_CHANGES = 0.1  # for each request
 MOVE_SETTLES_SECONDS = 45  # A leader continues an interrupted move at least every 30 seconds.
 STORE_RECOVERS_SECONDS = 15  # Reads fail immediately until a probe has reached the store.
 NO_FLAGS = frozenset()
+# How the protocols refuse an expired upload. It justifies neither a hang nor a lost connection.
+EXPIRED = re.compile(r"\[UNAVAILABLE\]|<451 |\b503\b|account is busy|upload has expired")
 
 
 class NothingToDo(Exception):
@@ -84,13 +87,14 @@ class Client(threading.Thread):
             except Exception as e:
                 if not sessions.is_temporary(e):
                     raise
-                require(self.is_justified(begun), "no fault justifies the error of %r on node %d "
-                        "after %.1f s: %r", self.user, self.node.id, time.monotonic() - begun, e)
+                require(self.is_justified(e, begun),
+                        "no fault justifies the error of %r on node %d after %.1f s: %r",
+                        self.user, self.node.id, time.monotonic() - begun, e)
                 self.disconnect()
 
-    def is_justified(self, begun):
+    def is_justified(self, error, begun):
         has_expired = self.is_uploading and time.monotonic() - begun > UPLOAD_SECONDS and \
-            self.faults.between(begun)
+            self.faults.between(begun) and EXPIRED.search(str(error))
         return has_expired or self.faults.has_hit(self.node.id, self.connected) or \
             self.faults.between(begun - STORE_RECOVERS_SECONDS) & set(FAMILIES["store"])
 
