@@ -14,7 +14,7 @@
  *        They are refined on a thread of their own, so that they delay no other request.
  *        Users take turns (fair.h), and customers leave one turn for staff.
  *   EX4  A request gives up its turn before it stores its audit entry, which can take 40 s if the
- *        account's partition commits nothing. */
+ *        account's partition commits nothing. Its answer then waits like that of a slow client. */
 #ifndef SERVER_ADMIN_EXCHANGE_H
 #define SERVER_ADMIN_EXCHANGE_H
 
