@@ -738,7 +738,7 @@ def test_a_moment_between_backups_that_are_2_gb_apart():
         wait_until(lambda: compressed.bytes_in(place.server.data, "bulk/*.zst"), step=0.2)
         deliver_a_gigabyte()
         wait_until(lambda: place.server.admin.metrics()["tidemark_log_retained_bytes"] > 2e9)
-        place.ops("backup")
+        place.ops("backup", seconds=1200)  # It is nice, so other tests leave it little CPU time.
         wait_until(lambda: place.server.admin.metrics()["tidemark_log_retained_bytes"] < 1e6)
         with place.client() as c:
             expunge(c)

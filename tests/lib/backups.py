@@ -23,7 +23,7 @@ class Place:
         self.server.start()
         self.server.admin.add("joe", "secret")
 
-    def ops(self, script, *args, code=0, wait=True, terminal=None):
+    def ops(self, script, *args, code=0, wait=True, terminal=None, seconds=300):
         """What it said on stderr, and its last line. `terminal` becomes stdin and stderr."""
         command = [os.path.join(ROOT, "ops", script), *map(str, args)]
         admin = "127.0.0.1:%d" % self.server.ports["admin"]
@@ -35,7 +35,7 @@ class Place:
                              stderr=terminal or subprocess.PIPE)
         if not wait:
             return p
-        out, said = p.communicate(timeout=300)
+        out, said = p.communicate(timeout=seconds)
         assert p.returncode == code, said
         return said, json.loads(out.splitlines()[-1]) if out.startswith("{") else out
 
