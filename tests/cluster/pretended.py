@@ -11,7 +11,7 @@ import signal
 import sys
 import tempfile
 
-from tidemark import machine, messages
+from tidemark import machine, messages, programs
 from tidemark.node import machine_certificates
 from tidemark.admin import Admin, NoAnswer
 from tidemark.etcd import Etcd, Member
@@ -241,6 +241,7 @@ Admin.text = admin_text
 Node.why_not = lambda self, question: ""
 Node.wait_until = nothing
 node.allow_paths = nothing
+programs.current_etcd = lambda: programs.etcd("etcd")  # To ask apt for an update takes seconds.
 machine_certificates.MachineCertificates.make = nothing
 machine_certificates.MachineCertificates.renew = nothing
 for module in (init, join, restart):
