@@ -5,6 +5,7 @@ import time
 
 from faults import FAMILIES
 from lib.faults import CRASH
+from lib.server import is_sanitized
 from tally import require
 
 KILLS = FAMILIES["kill"] + ["kill-all", "restart-all", "pause-etcd"]  # which also kills a node
@@ -39,6 +40,10 @@ JUSTIFIED = {
 UNTIL_FINALIZED = ("dropped messages between nodes", "cannot read a cold body",
                    "a rollback of the main site may go unnoticed")
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
+# Under a sanitizer, a node's first TLS handshakes with etcd take about 0.1 s of CPU time. While the
+# node recovers its partitions on a busy machine, they can exceed their limit of 1 s repeatedly.
+START_BEGINS, START_ENDS = 'msg="listening" service=admin', 'msg="registered in the cluster"'
+SLOW_HANDSHAKE = re.compile(r'msg="etcd is unreachable;.*: Timeout was reached"$')
 LINE = re.compile(r'ts=(\S+)Z level=(?:warn|error) msg="?(.*)')
 
 
@@ -46,6 +51,7 @@ class Logs:
     def __init__(self, site, faults):
         self.site, self.faults = site, faults
         self.offsets = {}
+        self.starting = set()  # names of servers
 
     def new_lines(self, path):
         with open(path, "rb") as f:
@@ -64,10 +70,20 @@ class Logs:
         return any(message.startswith(text) and recent & set(names)
                    for text, names in JUSTIFIED.items())
 
+    def is_slow_start(self, name, line):
+        """Must see every line of a log, in order."""
+        if START_BEGINS in line:
+            self.starting.add(name)
+        elif START_ENDS in line:
+            self.starting.discard(name)
+        return name in self.starting and is_sanitized() and SLOW_HANDSHAKE.search(line)
+
     def check(self):
         bad = []
         for name, path in self.site.logs().items():
             for line in self.new_lines(path):
+                if self.is_slow_start(name, line):
+                    continue
                 found = LINE.match(line)
                 if CRASH.search(line) or found and not self.is_justified(*found.groups()):
                     bad.append("%s: %s" % (name, line))
