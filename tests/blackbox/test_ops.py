@@ -7,6 +7,7 @@ import re
 import shutil
 import socket
 import subprocess
+import sys
 
 import pytest
 
@@ -252,6 +253,25 @@ def test_an_account_that_can_not_be_is_refused_and_nothing_runs(node):
     start("--account", "no/such name:x", code=1, text="no/such name")
     assert not (data / "tidemarkd.pid").exists()
     start("--account", "fine:x")
+
+
+@pytest.mark.parametrize("interruption", ["pass", "os.kill(os.getpid(), 9)", "raise OSError"])
+def test_a_program_runs_only_if_its_pid_is_recorded(tmp_path, interruption):
+    """Otherwise no command would find it, and the next start would fail on its lock."""
+    starter = """if True:
+        import os, sys
+        from tidemark import process
+
+        def interrupted_open(*args, **options):
+            %s
+            return open(*args, **options)
+        process.open = interrupted_open
+        process.Process(sys.argv[1], "runs").start(["echo", "runs"], sys.stdout)
+    """ % interruption
+    done = subprocess.run([sys.executable, "-c", starter, tmp_path / ODD], capture_output=True,
+                          cwd="ops/python", timeout=120)
+    has_run = b"runs" in done.stdout.splitlines()
+    assert has_run == (tmp_path / ODD).exists() == (interruption == "pass"), done
 
 
 def test_a_busy_port_is_named(node, tmp_path):

@@ -13,6 +13,8 @@ from typing import IO, Optional
 
 BEGIN_TRIES = 25  # one that is just going over to another program has no arguments for a moment
 BEGIN_PAUSE = 0.02
+# Waits for the end of its input, and then runs its arguments if the file "$0" holds its pid.
+RUN_IF_RECORDED = 'read -r _; read -r pid <"$0" && [ "$pid" = $$ ] && exec "$@" </dev/null'
 
 
 def letter_of(pid: int) -> str:
@@ -50,11 +52,24 @@ def is_used(port: int) -> bool:
         return s.connect_ex(("127.0.0.1", port)) == 0
 
 
-def start(command: list[str], log: IO[bytes],
-          env: Optional[dict[str, str]] = None) -> subprocess.Popen[bytes]:
+def start(command: list[str], log: IO[bytes]) -> subprocess.Popen[bytes]:
     """On its own: no signal of a terminal reaches it."""
-    return subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+    return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                             start_new_session=True)
+
+
+def start_recorded(command: list[str], pid_file: str, log: IO[bytes],
+                   env: Optional[dict[str, str]] = None) -> subprocess.Popen[bytes]:
+    """Like start(), but the command runs only once its pid is in the file. If the caller is killed
+    or cannot write the file, no process remains that later commands would not find."""
+    started = subprocess.Popen(["/bin/sh", "-c", RUN_IF_RECORDED, pid_file, *command], env=env,
+                               stdin=subprocess.PIPE, stdout=log, stderr=log,
+                               start_new_session=True)
+    assert started.stdin is not None
+    with started.stdin, open(pid_file, "w", encoding="ascii") as f:
+        f.write("%d\n" % started.pid)
+    started.stdin = None
+    return started
 
 
 def show_end(log: str, lines: int = 5) -> None:
@@ -90,10 +105,7 @@ class Process:
 
     def start(self, command: list[str], log: IO[bytes],
               env: Optional[dict[str, str]] = None) -> subprocess.Popen[bytes]:
-        started = start(command, log, env)
-        with open(self.pid_file, "w", encoding="ascii") as f:
-            f.write("%d\n" % started.pid)
-        return started
+        return start_recorded(command, self.pid_file, log, env)
 
     def forget(self) -> None:
         """It has ended."""

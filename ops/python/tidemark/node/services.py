@@ -7,12 +7,12 @@ import os
 import signal
 import subprocess
 import sys
-from typing import NoReturn, Optional
+from typing import IO, NoReturn, Optional
 
 from tidemark import programs
 from tidemark.machine import Machine, as_user, make_folder, read
 from tidemark.messages import Trouble
-from tidemark.process import is_alive, show_end, start
+from tidemark.process import is_alive, show_end, start, start_recorded
 from tidemark.waiting import wait_for
 
 STOP_SECONDS = 60
@@ -93,12 +93,14 @@ class Services:
     def log_of(self, name: str) -> str:
         return os.path.join(self.machine.log, name + ".log")
 
-    def start_process(self, name: str, command: list[str],
-                      environment: Optional[dict[str, str]] = None) -> int:
-        """Its pid. It outlives this command, which does not wait for it."""
+    def open_log(self, name: str) -> IO[bytes]:
         make_folder(self.machine.log, 0o750)
-        with open(self.log_of(name), "ab") as log:
-            started = start(command, log, environment)
+        return open(self.log_of(name), "ab")
+
+    def start_process(self, name: str, command: list[str]) -> int:
+        """Its pid. It outlives this command, which does not wait for it."""
+        with self.open_log(name) as log:
+            started = start(command, log)
         started.returncode = 0
         return started.pid
 
@@ -106,9 +108,10 @@ class Services:
         """As the unit files say."""
         folder = os.path.join(self.machine.run, "tidemark")
         make_folder(folder, 0o755)
-        pid = self.start_process(name, *getattr(self, "as_" + name.replace("-", "_"))())
-        with open(os.path.join(folder, name + ".pid"), "w", encoding="ascii") as f:
-            f.write("%d\n" % pid)
+        command, environment = getattr(self, "as_" + name.replace("-", "_"))()
+        with self.open_log(name) as log:
+            started = start_recorded(command, os.path.join(folder, name + ".pid"), log, environment)
+        started.returncode = 0  # it is not waited for
 
     def as_tidemarkd(self) -> tuple[list[str], Optional[dict[str, str]]]:
         folder = os.path.join(self.machine.run, "tidemarkd")
