@@ -42,8 +42,9 @@ UNTIL_FINALIZED = ("dropped messages between nodes", "cannot read a cold body",
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
 # Under a sanitizer, a node's first TLS handshakes with etcd take about 0.1 s of CPU time. While the
 # node recovers its partitions on a busy machine, they can exceed their limit of 1 s repeatedly.
-START_BEGINS, START_ENDS = 'msg="listening" service=admin', 'msg="registered in the cluster"'
-SLOW_HANDSHAKE = re.compile(r'msg="etcd is unreachable;.*: Timeout was reached"$')
+# The log does not tell a handshake from a request, so any timeout passes until the node is ready.
+START_BEGINS, START_ENDS = 'msg="listening" service=imap ', 'msg="ready"'
+ETCD_TIMEOUT = re.compile(r'msg="etcd is unreachable;.*: Timeout was reached"$')
 LINE = re.compile(r'ts=(\S+)Z level=(?:warn|error) msg="?(.*)')
 
 
@@ -76,7 +77,7 @@ class Logs:
             self.starting.add(name)
         elif START_ENDS in line:
             self.starting.discard(name)
-        return name in self.starting and is_sanitized() and SLOW_HANDSHAKE.search(line)
+        return name in self.starting and is_sanitized() and ETCD_TIMEOUT.search(line)
 
     def check(self):
         bad = []
