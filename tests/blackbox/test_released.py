@@ -103,6 +103,8 @@ def joe_by_jmap(s):
 def test_jmap_shows_older_mail_and_follows_it(old, protocol):
     """Its rows do not say with which number it came, and each mailbox has counted alone."""
     s, _ = old(protocol, jmap=True)
+    if protocol < 6:  # After the RENAME, this sweep would subscribe INBOX and change the state.
+        s.wait_log("folders of older accounts subscribed")
     mail, joe = joe_by_jmap(s), released.log_in(s, "joe")
     caches = [Cache(mail, kind) for kind in PROPERTIES]
     assert sorted((e["subject"], len(e["mailboxIds"])) for e in mail.get(
