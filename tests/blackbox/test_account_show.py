@@ -12,7 +12,7 @@ from lib.managesievec import WORKER
 from lib.popc import Pop
 from lib.server import Server
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +37,6 @@ def person(server):
     return make
 
 
-@pytest.mark.ci
 def test_my_mail_is_gone(person):
     """A program at home takes it away by POP3; another one deleted a folder."""
     joe = person("joe")
@@ -107,7 +106,6 @@ def test_quota_exceeded(person):
     assert "mailbox full" in odd["refused"]
 
 
-@pytest.mark.ci
 def test_my_phone_downloads_everything_again(person):
     eve = person("eve")
     with eve.client("Roundcube") as c:
@@ -134,7 +132,6 @@ def test_i_cannot_log_in(person):
     assert "tried to log in as fay@elsewhere.example.org, but no account has that name" in shown
 
 
-@pytest.mark.ci
 def test_who_typed_another_name_is_told_with_whom_he_may_have_meant(person):
     hal = person("hal@example.org")
     hal.refused(name="hal")
@@ -142,7 +139,6 @@ def test_who_typed_another_name_is_told_with_whom_he_may_have_meant(person):
             in hal.screen())
 
 
-@pytest.mark.ci
 def test_blocked_or_from_elsewhere(person):
     ida = person("ida")
     access = "/accounts/ida/access"

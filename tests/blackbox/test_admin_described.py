@@ -10,7 +10,7 @@ from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from panel import Panel, Reached, faults, token
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 ALIAS = "info@example.org"
 ANN = "ann@example.org"
@@ -105,7 +105,6 @@ def test_integers_are_described_as_64_bits_wide(panels):
     assert len(formats) > 50 and set(formats) == {"int64"}
 
 
-@pytest.mark.ci
 def test_tokens_may_do_what_is_described(panels, ann):
     """What changes something is only tried where it is refused."""
     for path, method, page in pages(panels["all"]):

@@ -4,7 +4,7 @@ import pytest
 from admin_replay import Replay, read_table
 from lib.guard_site import Site
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 
 @pytest.fixture(scope="module")

@@ -37,7 +37,7 @@ from tidemark.messages import Trouble
 from tidemark.migrate.here import Here
 from tidemark.migrate.usage import Usage
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 LARGE = 100 * 1024  # stands in bulk/
 
@@ -141,7 +141,6 @@ def test_what_several_nodes_had_is_put_together(place):
             other.remove()
 
 
-@pytest.mark.ci
 def test_a_restore_ignores_the_variables_of_the_running_server(place, monkeypatch):
     with place.client() as c:
         append(c, ["mail"])
@@ -1368,7 +1367,6 @@ def session(server):
     return c
 
 
-@pytest.mark.ci
 def test_a_directory_in_use_is_no_copy():
     server = Server()
     try:

@@ -13,7 +13,8 @@ from lib.bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_m
 from lib.lost_bodies import SMALL_FILES, scrub_now
 from tidemark.backup.words import time_text
 
-pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("damages the file of a body")]
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only,
+              pytest.mark.local_bodies("damages the file of a body")]
 
 ITEMS = "(UID FLAGS EMAILID MODSEQ)"
 
@@ -99,7 +100,6 @@ def test_a_lost_file_is_named_kept_in_a_backup_and_healed(site):
     assert "complete and undamaged" in site.ops("backup", "--check")[0]
 
 
-@pytest.mark.ci
 def test_scrub_prints_the_command_that_heals_a_small_body(site):
     site.ops("backup")
     restart(site, lambda: flip_in_mail(site.server.data, "state/*.blob", site.mails[0]))
@@ -135,7 +135,6 @@ def test_the_route_refuses_bytes_that_are_not_the_message(site):
     assert chunks[2]["content"][:20] not in "".join(site.server.logs)
 
 
-@pytest.mark.ci
 def test_a_restore_reads_past_a_message_that_no_backup_has(site):
     path = files(site.server.data, "bulk/*.bulk")[0]
     restart(site, lambda: os.truncate(path, 140_000))  # breaks off a FETCH in its second chunk

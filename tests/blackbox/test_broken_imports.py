@@ -13,7 +13,7 @@ from tidemark.migrate.mail import Entry, Folder, Message, Result, State, timesta
 from tidemark.migrate.repair import Repairing
 from tidemark.migrate.tidemark import ORIGIN, UIDL, Target
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 THEN, NOW = "01-Mar-2019 11:22:33 +0000", "21-Dec-2026 10:00:00 +0000"
 OTHER = "only here"
@@ -274,7 +274,6 @@ def test_copies_follow_the_other_server_after_a_run_that_was_broken_off(events):
     assert exact > events / 3
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("name", ["INBOX", *slow("work")])
 @pytest.mark.parametrize("why", [Lost("broken off"), *slow(
     Refused("here", "[UNAVAILABLE] Disk full"), Refused("here", "[OVERQUOTA] Quota exceeded"),

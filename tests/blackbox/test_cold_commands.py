@@ -13,7 +13,7 @@ from lib.s3_signing import write_credentials
 from lib.server import Server
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 DAILY = {"min-age": 0, "min-size": 0}  # no round repeats the listing during a test
 RULES = """<LifecycleConfiguration>

@@ -18,7 +18,7 @@ from lib.packing import (DAILY, FAST, HEARTBEAT_BYTES, Node, packs, reasons, rel
 from lib.server import Server, binary
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 EXPIRY = ("<LifecycleConfiguration><Rule><ID>all</ID><Filter/><Status>Enabled</Status>"
           "<Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>")
@@ -104,7 +104,6 @@ def test_no_partition_packs_into_a_mistyped_prefix(mock, tmp_path):
         server.remove()
 
 
-@pytest.mark.ci
 def test_no_partition_packs_into_a_copy_that_has_only_the_identity(mock):
     def reload(prefix):
         reload_with(server, cold_section({"main": mock.store | {"url": mock.url + prefix}},
@@ -186,7 +185,6 @@ def test_a_deleted_identity_returns_and_a_deleting_rule_pauses_packing(node, moc
     assert "s3:GetLifecycleConfiguration" in text and "run `tidemark backup`" in text
 
 
-@pytest.mark.ci
 def test_a_restore_verifies_the_packs_and_a_server_without_the_section_is_unhealthy(mock, tmp_path):
     def restore(name, code=0):
         done = ops("restore", "--from", place.vault, "--to", tmp_path / name, code=code)

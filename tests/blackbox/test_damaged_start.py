@@ -20,7 +20,8 @@ from lib.lost_bodies import scrub_now
 from lib.server import ROOT, Server, binary, with_hooks
 from lib.waiting import wait_until
 
-pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("damages the files of bodies")]
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only,
+              pytest.mark.local_bodies("damages the files of bodies")]
 EXTRA = "partitions: 4\n"
 MAILS = [random_mail(random.Random(i), (SMALL, LARGE)[i % 2]) for i in range(6)]
 
@@ -141,9 +142,8 @@ def no_tables(server):
 
 
 @pytest.mark.parametrize("damage", [
-    no_current, no_state, flipped_length, older_state,
-    *(pytest.param(damage, marks=pytest.mark.ci)
-      for damage in (older_current, empty_state, no_tables, truncated_manifest))])
+    no_current, no_state, flipped_length, older_state, older_current, empty_state, no_tables,
+    truncated_manifest])
 def test_it_refuses_a_bad_store_and_changes_nothing(node, template, damage):
     name = damage(node)
     shutil.copytree(path(template, "state"), path(node, "state.new"))
@@ -160,7 +160,7 @@ def test_it_refuses_a_bad_store_and_changes_nothing(node, template, damage):
     assert not items(node) and not os.path.exists(path(node, "state.new"))
 
 
-@pytest.mark.parametrize("damage", [older_state, pytest.param(no_current, marks=pytest.mark.ci)])
+@pytest.mark.parametrize("damage", [older_state, no_current])
 def test_an_accepted_loss_keeps_the_files_aside(node, damage):
     damage(node)
     before = {name: data for name, data in contents(node.data).items()
@@ -189,16 +189,14 @@ def test_check_reads_an_intact_directory_without_changing_it(node):
     assert code == 0, text
 
 
-@pytest.mark.parametrize("kind", ["state/*.blob", "marks", *(
-    pytest.param(kind, marks=pytest.mark.ci)
-    for kind in ("state/*.sst", "bulk/*.bulk", "words/*.sst"))])
+@pytest.mark.parametrize("kind", [
+    "state/*.blob", "marks", "state/*.sst", "bulk/*.bulk", "words/*.sst"])
 def test_check_finds_a_missing_file(node, kind):
     os.remove(files(node.data, kind)[-1])
     code, text = check(node)
     assert code == 1, text
 
 
-@pytest.mark.ci
 def test_a_missing_blob_file_can_be_put_back_after_a_start(node):
     """A compaction that needs the file fails, and leaves an unlisted table."""
     missing = files(node.data, "state/*.blob")[-1]
@@ -212,7 +210,6 @@ def test_a_missing_blob_file_can_be_put_back_after_a_start(node):
     assert_serves_everything(node)
 
 
-@pytest.mark.ci
 def test_an_interrupted_table_is_not_the_successor_of_a_missing_one(node):
     def has_bodies(table):
         with open(table, "rb") as f:
@@ -371,7 +368,6 @@ def test_a_damaged_manifest_that_the_log_bridges_is_kept_until_a_scrub(node):
     assert node.admin.checked("GET", "/scrub")["nodes"][0]["finished"]
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("point", ["open.kept", "open.emptied"])
 def test_killed_while_the_store_is_replaced(node, point):
     if not with_hooks():
@@ -388,7 +384,6 @@ def test_killed_while_the_store_is_replaced(node, point):
     assert contents(os.path.join(items(node)[0], "state")) == before
 
 
-@pytest.mark.ci
 def test_a_manifest_that_is_damaged_while_the_server_runs_loses_nothing(node):
     """An erasure opens the store again from its files."""
     node.start()
@@ -416,7 +411,6 @@ def status(server):
                            "127.0.0.1:%d" % server.ports["admin"]], text=True, capture_output=True)
 
 
-@pytest.mark.ci
 def test_discarded_changes_of_its_partition_block_an_erasure(node):
     for partition in range(4):
         os.makedirs(path(node, "aside/1000-discarded-p%d" % partition))

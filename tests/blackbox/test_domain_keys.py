@@ -22,7 +22,7 @@ from lib.ports import free_ports
 from lib.server import ROOT, Admin, issue
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 NUMBERS = itertools.count()
 EXPIRY = 'tidemark_domain_certificate_expiry_time_seconds{domain="%s",name="%s"}'
@@ -258,7 +258,6 @@ def test_certbot_uploads(s, domain, tmp_path):
     wait_until(lambda: presented(s.ports["imaps"], host) == body["certificate"])
 
 
-@pytest.mark.ci
 def test_files_that_cannot_be_written_are_reported_and_retried(s, domain):
     upload(s.admin, domain, domain)
     wait_until(lambda: signing_selector(s.keys, domain))
@@ -272,7 +271,6 @@ def test_files_that_cannot_be_written_are_reported_and_retried(s, domain):
     assert signing_selector(s.keys, domain) and domain in contents(s.keys + "/sni.cdb")
 
 
-@pytest.mark.ci
 def test_keys_are_restored_from_a_backup_and_erased_with_their_domain(s, domain, tmp_path):
     selector, pem = selectors(s.admin, domain)["active"], upload(s.admin, domain, domain)
     wait_until(lambda: signing_selector(s.keys, domain))

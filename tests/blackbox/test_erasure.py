@@ -22,7 +22,7 @@ from lib.standbys import run_command
 from lib.waiting import wait_until
 from tidemark.account.erasing import wait_for_nodes
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 
 @pytest.fixture
@@ -80,7 +80,6 @@ def test_the_deadline_holds_on_an_idle_node(node, tmp_path):
     assert ann.okay("SEARCH BODY ann").search() == [1, 2, 3]
 
 
-@pytest.mark.ci
 def test_the_command_erases_now_and_spares_a_new_account_of_that_name(node):
     ann = log_in(node, "ann")
     assert "no account with this name was deleted" in run_erase(node.admin, "joe").stderr
@@ -262,7 +261,6 @@ def test_an_interrupted_upload_delays_an_erasure_for_minutes_and_a_restart_not_a
     assert "erasure pass started" not in "".join(node.logs)
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("is_new", [False, True], ids=["restarted", "new"])
 def test_an_erasure_does_not_wait_for_uploads_that_began_after_the_request(node, is_new):
     def progress():

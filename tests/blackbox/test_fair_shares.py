@@ -26,7 +26,7 @@ from lib.waiting import wait_until
 from sieve_scripts import Scripts
 from stopped_threads import stopped_threads
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 TLS = insecure_tls()
 
@@ -129,7 +129,6 @@ def test_jmap_checks_of_large_scripts_defer_no_delivery(site):
 
 
 @needs_worker
-@pytest.mark.ci
 def test_endless_scripts_defer_no_other_delivery(own_site):
     neighbor, *offenders = (own_site.user() for _ in range(7))
     neighbor.activate('fileinto "Trash";')
@@ -212,7 +211,6 @@ def test_stalled_logins_leave_connections_to_the_password_service(site, monkeypa
     browser(site, "198.51.100.200").login(neighbor.name)
 
 
-@pytest.mark.ci
 def test_a_login_overtakes_the_hashing_of_guesses(own_site):
     site = own_site
     neighbor, *guessed = (site.user() for _ in range(6))
@@ -260,7 +258,6 @@ def test_customers_traces_leave_a_turn_for_staff(site):
 
 # ---- searches
 
-@pytest.mark.ci
 def test_a_search_overtakes_those_of_busy_accounts(own_site):
     site = own_site
     neighbor, *offenders = (site.user(messages=1) for _ in range(5))

@@ -4,7 +4,7 @@ import pytest
 import source_runs
 from source_mock import EXCHANGE, Folder, Mail, mails
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 move = source_runs.move
 
 TEXT = b"Subject: long\r\n\r\n" + b"text line\r\n" * 200

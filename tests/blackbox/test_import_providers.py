@@ -10,7 +10,7 @@ from tidemark.migrate import hidden_mail
 from tidemark.migrate.dovecot_version import is_2_4
 from tidemark.migrate.tidemark import Tidemark
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 move = source_runs.move
 
 ALL_MAIL = "[Gmail]/All Mail"
@@ -56,7 +56,6 @@ def test_a_master_user_by_authorization_identity(move):
     move.run("--master", "admin", "--separator", "*", code=1)
 
 
-@pytest.mark.ci
 @pytest.mark.skipif(not dovecots.here() or is_2_4(), reason="needs Dovecot 2.3, and root")
 def test_the_logins_with_a_real_server(move, monkeypatch):
     """Dovecot 2.3 checks a token as if it were the password."""

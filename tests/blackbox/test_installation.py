@@ -22,7 +22,7 @@ from tidemark.backup.vault import Run, Share
 from tidemark.messages import Trouble
 from tidemark.offsite.copying import report_time
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 
 @pytest.fixture
@@ -193,7 +193,6 @@ def test_the_backups_of_a_reinstalled_server(place):
     assert sorted(os.listdir(place.vault)) == ["format", new]
 
 
-@pytest.mark.ci
 def test_superseded_backups_are_deleted_without_force(place):
     server = place.server
     old = place.ops("backup")[1]["share"]
@@ -241,7 +240,6 @@ def test_a_deleted_account_returns_from_a_replaced_node_only_with_a_time(place):
     assert old in place.ops("restore", "joe", "--into", "--at", "0s")[0]
 
 
-@pytest.mark.ci
 def test_the_accounts_of_a_lost_server_return_for_a_week_without_a_time(place):
     server = place.server
     old = place.ops("backup")[1]["share"]
@@ -256,7 +254,6 @@ def test_the_accounts_of_a_lost_server_return_for_a_week_without_a_time(place):
     assert old in place.ops("restore", "joe", "--into", code=1)[0]
 
 
-@pytest.mark.ci
 def test_an_old_site_that_still_makes_backups_does_not_displace_the_new_one(place):
     server, standby = place.server, Site()
     link = Link(lambda: standby_port(server.logs))

@@ -17,7 +17,7 @@ from lib.server import binary
 from lib.slapd import BASE, LdapSite, Slapd, user_dn
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 FAILED, BLOCKED, UNAVAILABLE = "AUTHENTICATIONFAILED", "CONTACTADMIN", "UNAVAILABLE"
 LARGE = simple_mail(body=("x" * 98 + "\r\n") * 530)
 JOE, ANN = "joe@example.org", "ann@example.org"

@@ -12,7 +12,7 @@ from lib.scram import Scram
 from lib.server import ROOT, Server, with_hooks
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 PASSWORD = "Gr\u00fc\u00dfe 1"
 # By doveadm pw, by crypt(3) the yescrypt one, and by Passlib that of Mailu.
@@ -259,7 +259,6 @@ def test_application_passwords(connect, account, server):
     assert ops_account(server, "app-password", account.name, "--revoke", "phone").returncode == 1
 
 
-@pytest.mark.ci
 def test_an_application_password_is_not_kept_itself():
     label, password = "label-" + uuid.uuid4().hex, "secret-" + uuid.uuid4().hex
     s = Server().start()

@@ -10,7 +10,7 @@ import pytest
 from lib.server import ROOT
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 # It stands in for ops/test. Each piece runs the shell commands in build/STAGE.
 STAGES = """#!/bin/sh

@@ -17,7 +17,7 @@ from lib.packing import DAILY, packs, reasons, total
 from lib.traces import trace
 from lib.waiting import wait_until
 
-pytestmark = [pytest.mark.tidemark_only,
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only,
               pytest.mark.local_bodies("backs up the bodies before it packs them")]
 
 LOST_TEXT, TEMPORARY_TEXT = "damaged and cannot be read", "temporarily unavailable"
@@ -98,7 +98,6 @@ def named(text):
             for state in ("LOST: ", "UNAVAILABLE: ") if state in line]
 
 
-@pytest.mark.ci
 def test_damage_that_a_client_finds_is_recorded_and_does_not_stop_a_drain(site):
     intact = site.damage_second_chunk()
     wait_until(lambda: LOST_TEXT in site.refusal(2))
@@ -132,7 +131,6 @@ def test_damage_that_a_client_finds_is_recorded_and_does_not_stop_a_drain(site):
     site.assert_served()
 
 
-@pytest.mark.ci
 def test_only_the_right_store_proves_that_a_pack_is_missing(site):
     site.restart(main=site.mock.store | {"url": site.mock.url + "/mistyped", "drain": True})
     assert named(cold(site.admin, "check", code=3)[0]) == [
@@ -164,7 +162,6 @@ def test_a_plain_restore_heals_the_messages_of_a_missing_pack(site):
     assert "no problems found" in cold(site.admin, "check")[0]
 
 
-@pytest.mark.ci
 @with_backup
 def test_backups_spare_the_last_copy_of_a_lost_pack_and_a_cache_does_not_hide_it(site):
     good, = share_of(site).times()
@@ -186,7 +183,6 @@ def test_backups_spare_the_last_copy_of_a_lost_pack_and_a_cache_does_not_hide_it
     assert site.ops("backup", "--keep", SOON)[1]["removed"] == 3
 
 
-@pytest.mark.ci
 @with_backup
 def test_backups_from_before_the_loss_of_a_whole_store_stay(site):
     good, = share_of(site).times()
@@ -197,7 +193,6 @@ def test_backups_from_before_the_loss_of_a_whole_store_stay(site):
         assert "has the wrong identity" in text and share_of(site).times() == [good, result["time"]]
 
 
-@pytest.mark.ci
 def test_a_loss_is_reported_without_the_cold_section(site):
     del site.mock.objects[site.second]
     site.restart(main=site.mock.store | {"drain": True})
@@ -210,7 +205,6 @@ def test_a_loss_is_reported_without_the_cold_section(site):
     assert "not restored: joe: folder INBOX, UID 4" in text and site.mock.url in text
 
 
-@pytest.mark.ci
 @with_backup
 def test_a_lost_pack_stops_nothing_else(site):
     site.mock.objects[site.first] = site.mock.objects[site.first][:-100]
@@ -239,7 +233,6 @@ def test_a_lost_pack_stops_nothing_else(site):
     site.assert_served(lost=[4])  # No backup has it.
 
 
-@pytest.mark.ci
 def test_the_intact_bodies_of_a_damaged_pack_move_to_another_store(site):
     site.damage_second_chunk()
     other = site.mock.store | {"url": site.mock.url + "/other"}

@@ -13,7 +13,7 @@ from lib.moves import (FOLDERS, Person, Program, at, bring, contents, export, fi
 from lib.server import ROOT, Server
 from lib.waiting import wait_until
 
-pytestmark = [pytest.mark.tidemark_only,
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only,
               pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")]
 
 
@@ -291,7 +291,6 @@ def test_names_that_look_like_numbers(dovecot, server):
                      for box in boxes}
 
 
-@pytest.mark.ci
 def test_accounts_are_made(dovecot, server):
     fill(at(dovecot, type("P", (), {"name": "made", "password": "pass"})), "INBOX", 2)
     assert bring(dovecot, server, "made", more=["--create"])[0]["added"] == 2

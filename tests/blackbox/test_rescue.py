@@ -11,6 +11,8 @@ from lib.bitflips import LARGE, append_all, bodies, flip_in_mail, random_mail
 from lib.imapc import Client
 from lib.server import Server
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 def node():
@@ -80,7 +82,6 @@ def test_lost_mail_returns_once_and_only_to_its_account(node, tmp_path):
     assert contents(old) == before
 
 
-@pytest.mark.ci
 def test_each_item_counts_and_a_damaged_one_fails_the_command(node, tmp_path):
     saved = save(node, tmp_path / "saved")
     for n in 1, 2, 3:
@@ -92,7 +93,6 @@ def test_each_item_counts_and_a_damaged_one_fails_the_command(node, tmp_path):
     assert result["unread"] == [str(damaged)] and sorted(mails(log_in(node))[0]) == ["1", "3"]
 
 
-@pytest.mark.ci
 @pytest.mark.local_bodies("damages a body in its file")
 def test_a_message_that_is_present_but_unreadable_is_healed(node, tmp_path):
     mail = random_mail(random.Random(1), LARGE)
@@ -105,7 +105,6 @@ def test_a_message_that_is_present_but_unreadable_is_healed(node, tmp_path):
     assert (result["added"], result["healed"]) == (0, 1) and bodies(log_in(node)) == [mail]
 
 
-@pytest.mark.ci
 def test_an_account_that_was_restored_since_is_recognized(tmp_path):
     site = Place()
     try:
@@ -119,7 +118,6 @@ def test_an_account_that_was_restored_since_is_recognized(tmp_path):
         site.server.remove()
 
 
-@pytest.mark.ci
 def test_a_wrong_directory_or_name_is_no_success(node, tmp_path):
     assert "is no data directory" in rescue(node, tmp_path, code=1)[0]
     assert "a server is using it" in rescue(node, node.data, code=1)[0]
@@ -128,7 +126,6 @@ def test_a_wrong_directory_or_name_is_no_success(node, tmp_path):
     assert rescue(node, saved, "--account", "jo", code=1)[1]["problems"] == ["jo"]
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("path", ["aside",
                                   pytest.param("aside/1-replaced", marks=pytest.mark.slow)])
 def test_a_store_that_was_rebuilt_is_read_with_the_identity_of_its_node(node, tmp_path, path):

@@ -13,6 +13,8 @@ from tidemark.backup.everything import Merging, parts_at
 from tidemark.backup.vault import Run, Share, Vault, Vaults
 from tidemark.progress import Progress
 
+pytestmark = pytest.mark.ci
+
 PARTITIONS, NOW, HOUR = 8, 1_800_000_000, 3600
 # The node, the age in hours, and the partitions that it lacked (earlier releases: their number).
 Backup = tuple[int, int, Union[int, list[int]]]

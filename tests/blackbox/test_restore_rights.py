@@ -13,7 +13,7 @@ from tidemark.backup.session import Server
 from tidemark.imap import Imap, Refused
 from tidemark.migrate.mail import Result
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 PRIVATE = ("Work/Denied", "Work/Removed", "Work/Removed/2026")
 
@@ -49,8 +49,7 @@ def connect(site):
                                   server="127.0.0.1:%d" % ports["imap"], insecure=True))
 
 
-@pytest.mark.parametrize("command", ["rescue", pytest.param("restore", marks=pytest.mark.ci),
-                                     pytest.param("undelete", marks=pytest.mark.ci)])
+@pytest.mark.parametrize("command", ["rescue", "restore", "undelete"])
 def test_a_recreated_folder_inherits_no_rights(site, tmp_path, command):
     furnish(site.client())
     if command == "rescue":
@@ -72,7 +71,6 @@ def test_a_recreated_folder_inherits_no_rights(site, tmp_path, command):
     assert readable(site, "Work/Open", *PRIVATE) == ["Work/Open"] * (command != "rescue")
 
 
-@pytest.mark.ci
 def test_a_recreated_folder_inherits_no_paused_rights(site):
     furnish(site.client())
     site.ops("backup")
@@ -119,7 +117,6 @@ def test_an_intruders_settings_do_not_return(site: Place, command: str,
     assert bool(review["retention"]) == is_backup_later
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("fault", ["interruption", "refused denial"])
 def test_a_folder_stays_private_if_a_step_fails(site, monkeypatch, fault):
     """The account `old` stands in for the backup."""
@@ -160,7 +157,6 @@ def test_a_folder_stays_private_if_a_step_fails(site, monkeypatch, fault):
     assert "Restored" not in repr(c.okay('LIST "" *').untagged)
 
 
-@pytest.mark.ci
 def test_the_next_holder_of_the_owners_name_gets_no_rights(site):
     admin = site.server.admin
     admin.checked("POST", "/accounts/ann/rename", {"name": "anna"})

@@ -27,7 +27,7 @@ from tidemark.backup.single_settings import sending_limits
 from tidemark.backup.vault import Vaults
 from tidemark.imap import Imap
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 SHOP = "shop.example"
 ANN, BOB, OLD, INFO = (name + "@" + SHOP for name in ("ann", "bob", "old", "info"))
@@ -305,7 +305,7 @@ def test_a_domain_comes_back_with_every_setting(shop, is_interrupted):
 
 
 @pytest.mark.parametrize("shop, client", [
-    ({}, Admin), pytest.param({"TIDEMARK_PROTOCOL": "10"}, Admin, marks=pytest.mark.ci),
+    ({}, Admin), ({"TIDEMARK_PROTOCOL": "10"}, Admin),
     pytest.param({}, Imap, marks=pytest.mark.slow)],
     indirect=["shop"], ids=["finalized", "not-finalized", "imap"])
 def test_an_interrupted_restore_keeps_a_spammer_blocked(shop, client):
@@ -355,7 +355,6 @@ def test_what_was_paused_does_not_come_back_to_life(shop):
     assert shop.ask("GET", PAGE)["pause_forwarding"]
 
 
-@pytest.mark.ci
 def test_a_backup_of_a_recreated_account_may_lack_its_mail(shop):
     shop.ops("backup")
     shop.server.admin.delete("joe")
@@ -397,7 +396,6 @@ def test_no_mail_bounces_while_its_domain_is_being_restored(shop):
     wait_until(lambda: statuses() == [250, 250, 550], 10, step=0.2)
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("shop", [{"TIDEMARK_PROTOCOL": "10"}], indirect=True)
 def test_passwords_set_during_a_restore_do_not_gain_the_role(shop):
     shop.ask("POST", "/accounts", {"name": ANN, "password": None})
@@ -412,8 +410,8 @@ def test_passwords_set_during_a_restore_do_not_gain_the_role(shop):
     assert (now["role"], now["password"], now["app_passwords"]) == ("operator", False, [])
 
 
-@pytest.mark.parametrize("quota", [pytest.param({"storage": 16384}, marks=pytest.mark.ci),
-                                   *slow({"messages": 5})], ids=["storage", "messages"])
+@pytest.mark.parametrize("quota", [{"storage": 16384}, *slow({"messages": 5})],
+                         ids=["storage", "messages"])
 def test_deleted_mail_may_exceed_the_free_quota(shop, quota):
     shop.ask("PUT", "/accounts/joe/keep-deleted", {"days": 9})
     with shop.client() as c:
@@ -462,7 +460,6 @@ def test_an_account_stays_closed_until_the_command_is_repeated(shop):
     assert recipient_status(shop, "joe") == 250
 
 
-@pytest.mark.ci
 def test_an_account_that_has_released_its_name_is_not_recreated(shop):
     shop.server.admin.add(ANN, "secret")
     shop.ops("backup")
@@ -510,7 +507,6 @@ def test_the_next_owner_of_a_domain_gets_nothing(shop):
     assert shop.ask("GET", PAGE)["role"] == "user"
 
 
-@pytest.mark.ci
 def test_in_a_terminal_the_operator_confirms_a_domain_that_was_added_again(shop):
     shop.server.admin.add(ANN, "secret")
     shop.ops("backup")
@@ -525,7 +521,7 @@ def test_in_a_terminal_the_operator_confirms_a_domain_that_was_added_again(shop)
         assert shop.server.admin.request("GET", PAGE)[0] == status
 
 
-@pytest.mark.parametrize("is_added_again", [True, pytest.param(False, marks=pytest.mark.ci)])
+@pytest.mark.parametrize("is_added_again", [True, False])
 def test_an_account_regains_no_address_in_its_own_lost_domain(shop, is_added_again):
     shop.server.admin.add(OLD, "secret")
     shop.ask("POST", "/accounts/%s/rename" % OLD, {"name": ANN})

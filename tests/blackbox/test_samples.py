@@ -14,7 +14,7 @@ from lib.standbys import Link, Site, standby_port
 from lib.terminals import tidemark_in_terminal
 from lib.waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 SAMPLE = re.compile(r"^\$ tidemark (.*)\n((?:(?!\$ |```).*\n)*)", re.M)
 NOT_IN_SAMPLES = re.compile("|".join((

@@ -19,7 +19,7 @@ from lib.waiting import wait_until
 from tidemark.machine import Machine
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 NUMBERS = itertools.count()
 OPTIONS = """sending: {relay: "smtp://127.0.0.1:%d", limit-smtp: true, counter-timeout: 60s,
   mails-per-day: 5, domain-mails-per-day: 8}
@@ -53,8 +53,7 @@ def server(relay):
     s.remove()
 
 
-@pytest.fixture(scope="module", params=[Postfix, *(pytest.param(mta, marks=pytest.mark.ci)
-                                                   for mta in (ReleasedPostfix, Exim))])
+@pytest.fixture(scope="module", params=[Postfix, ReleasedPostfix, Exim])
 def mta(request, server):
     with request.param(server.config) as running:
         yield running
@@ -190,7 +189,6 @@ def test_a_new_cluster_has_limits_and_a_joining_node_gets_those_of_its_cluster(t
     assert second.config.value("sending.domain-mails-per-hour") == "77"
 
 
-@pytest.mark.ci
 def test_a_message_does_not_wait_for_slow_counters_and_is_counted_later(relay, tmp_path):
     library = str(tmp_path / "slow_sync.so")
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, ROOT + "/tests/measure/slow_sync.c"],

@@ -30,7 +30,7 @@ from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inbox
 from lib.waiting import let_time_pass, wait_until
 from tidemark.standby.report import unreadable_lines
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 
 @pytest.fixture
@@ -310,7 +310,6 @@ def test_a_switch_verifies_the_newest_bodies_after_the_main_site_has_stopped(mai
     assert bodies(standby.start().connect("ann")) == stored
 
 
-@pytest.mark.ci
 @pytest.mark.local_bodies("damages the files that hold bodies")
 def test_a_switch_that_cannot_repair_the_copy_leaves_the_main_site_active(main, standby):
     stored = store(main, "ann", LARGE)
@@ -423,7 +422,6 @@ def test_a_crash_while_snapshots_are_installed_leaves_a_complete_copy(main, stan
     assert_consistent(standby.data)
 
 
-@pytest.mark.ci
 def test_the_copy_advances_although_no_connection_carries_the_backlog(main, standby):
     """More mail arrives before each connection than that connection will carry."""
     def find_port():
@@ -481,7 +479,6 @@ def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby
     assert_consistent(standby.data)
 
 
-@pytest.mark.ci
 @pytest.mark.local_bodies("needs the bodies in the snapshots")
 def test_snapshots_continue_after_an_erasure_and_are_verified_in_steps(main, standby, tmp_path):
     """The link fails during the transfers, and an erasure becomes due."""
@@ -524,7 +521,6 @@ def retained_bytes(site: Site) -> float:
     return site.admin.metrics()["tidemark_log_retained_bytes"]
 
 
-@pytest.mark.thorough
 @pytest.mark.local_bodies("measures the log")
 def test_the_log_waits_for_the_standby_across_a_backup_and_a_restart(make_site):
     main = make_site(partitions=64).start()  # so that a partition usually retains 4 MiB
@@ -545,7 +541,7 @@ def test_the_log_waits_for_the_standby_across_a_backup_and_a_restart(make_site):
 
 
 @pytest.mark.local_bodies("measures the log")
-@pytest.mark.parametrize("size", [25000, pytest.param(LARGE, marks=pytest.mark.ci)])
+@pytest.mark.parametrize("size", [25000, LARGE])
 def test_only_the_partition_that_exceeds_the_budget_needs_a_snapshot(make_site, size):
     if not with_hooks():
         pytest.skip("the binary has no adjustable bounds")
@@ -646,7 +642,7 @@ def test_the_standby_reports_an_erasure_to_a_leader_that_has_not_heard_of_it(mai
     assert main.admin.checked("GET", path)["standby"] == "done"
 
 
-@pytest.mark.parametrize("is_announced", [True, pytest.param(False, marks=pytest.mark.ci)])
+@pytest.mark.parametrize("is_announced", [True, False])
 def test_a_standby_keeps_what_a_restored_main_site_has_lost(main, standby, is_announced):
     main.stop()
     copy_disk(main)
@@ -698,7 +694,6 @@ def test_a_rollback_is_detected_after_the_logs_have_moved_on(main, standby, case
     assert bodies(standby.connect("ann")) == (stored if case == "point lost" else lost)
 
 
-@pytest.mark.ci
 def test_a_main_site_without_epochs_is_followed_with_a_warning(make_site):
     if not with_hooks():
         pytest.skip("the binary cannot pretend an older protocol")
@@ -807,7 +802,6 @@ def test_tokens_status_and_removal(main, standby, make_site):
     standby.start().wait_log("the key was rejected")
 
 
-@pytest.mark.ci
 def test_an_unused_token_expires(make_site, tmp_path):
     clock = erasure.Clock(tmp_path)
     main = make_site(env=clock.env).start()
@@ -817,7 +811,6 @@ def test_an_unused_token_expires(make_site, tmp_path):
     wait_until(lambda: main.status() == {"state": "none"})
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("ahead", ["main", "standby"])
 def test_the_printed_time_holds_by_both_clocks(make_site, tmp_path, ahead):
     """No clock is set back, because the kernel would take its deadlines as expired."""
@@ -833,7 +826,6 @@ def test_the_printed_time_holds_by_both_clocks(make_site, tmp_path, ahead):
     assert 0 < time.time() - printed < 600
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("kind", [
     pytest.param("bulk/*.bulk", marks=pytest.mark.local_bodies("damages a file that holds bodies")),
     "state/*.sst"])
@@ -856,7 +848,6 @@ def test_the_scrubber_repairs_from_the_main_site(main, standby, kind):
     assert bodies(standby.connect("ann")) == stored
 
 
-@pytest.mark.ci
 def test_the_packs_of_an_absent_standby_stay(make_site, tmp_path):
     with S3Mock(tmp_path) as mock:
         main, standby = make_site(partitions=1, args=("--collect-after", "1")), make_site()
@@ -885,7 +876,6 @@ def test_the_packs_of_an_absent_standby_stay(make_site, tmp_path):
         assert bodies(standby.connect("ann")) == stored
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("source", ["standby", "retired site"])
 def test_mail_is_rescued_from_a_directory_with_any_role(main, standby, source):
     stored = store(main, "ann", LARGE)
@@ -900,7 +890,6 @@ def test_mail_is_rescued_from_a_directory_with_any_role(main, standby, source):
     assert bodies(new.connect("ann")) == stored
 
 
-@pytest.mark.ci
 def test_a_backup_of_the_old_site_rescues_its_last_messages(main, standby, tmp_path):
     stored = store(main, "ann", SMALL)
     standby.wait_synced()

@@ -12,7 +12,7 @@ from tidemark import cluster_state, figures, probes, troubles
 from tidemark.cluster_state import Cluster
 from tidemark.health_advice import CHECKS, TABLE, Commands
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 PYTHON_FILES = sorted(Path(troubles.__file__).parent.rglob("*.py"))
 C_FILES = sorted(Path(ROOT, "server/admin/reports").glob("health_*.c"))

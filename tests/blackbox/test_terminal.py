@@ -20,7 +20,7 @@ from lib.terminals import in_terminal, tidemark_in_terminal
 from tidemark.account import busy
 from tidemark.cli.table import commands, load
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
 NOBODY = 65534
 # A line that begins as JSON does, or an output that is empty or only a number.

@@ -22,6 +22,8 @@ from node_commands import ops, run_on
 from tidemark.backup.coverage import save_lacking
 from tidemark.backup.vault import Vault
 
+pytestmark = pytest.mark.ci
+
 INSTALLED = {"RUNTIME_DIRECTORY": "/nonexistent"}  # A trial server does not check its backups.
 
 
@@ -128,7 +130,6 @@ def test_only_a_recent_backup_of_a_connected_node_counts(make_cluster: Callable[
     assert times() == before
 
 
-@pytest.mark.ci
 def test_the_backups_of_one_follower_suffice(make_cluster: Callable[..., Cluster],
                                              tmp_path: Path) -> None:
     cluster = make_cluster(partitions=2)

@@ -21,6 +21,8 @@ from lib.managesievec import Sieve
 from lib.waiting import wait_until
 from tidemark.panels import PANELS
 
+pytestmark = pytest.mark.ci
+
 MARKUP = "<img src=x onerror=alert(1)>"
 slow = pytest.mark.slow
 
@@ -129,7 +131,6 @@ def set_up_second_factor(browser):
     return app
 
 
-@pytest.mark.ci
 def test_a_second_factor_is_set_up_and_used_and_removed_by_the_operator(cluster, browser):
     name = add_account(cluster, "joe@" + add_domain(cluster)).name
     open_as(browser, cluster, name)
@@ -172,7 +173,6 @@ def test_a_role_that_requires_a_second_factor_can_only_set_it_up(make_cluster, b
     browser.see("Set one up to continue")
 
 
-@pytest.mark.ci
 def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     domain = add_domain(cluster)
     eva, desk = add_account(cluster, "eva@" + domain), "desk@" + domain
@@ -218,7 +218,6 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     browser.see("added the domain " + domain, eva.name + " secured their account")
 
 
-@pytest.mark.ci
 def test_a_differing_option_is_named_as_in_the_configuration(make_cluster, browser):
     cluster = make_cluster(partitions=1)
     with open(cluster.dir + "/node3/tidemarkd.yaml", "a") as f:
@@ -700,7 +699,6 @@ def test_names_with_dot_segments_can_be_removed(site, browser):
     assert ".." not in site.server.wait_log("/retention/")  # nginx would resolve such a path.
 
 
-@pytest.mark.ci
 @pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
 def test_a_user_and_support_share_the_account_pages(site, browser):
     user, support = site.user(messages=1), site.user()
@@ -742,7 +740,6 @@ def test_a_user_and_support_share_the_account_pages(site, browser):
     assert b"Off sick" in reply.data
 
 
-@pytest.mark.ci
 def test_a_canceled_request_still_shows_its_password(site, browser):
     """The review has the fields of 0.14.0, as during an upgrade."""
     user = site.user()
@@ -770,7 +767,6 @@ def test_a_canceled_request_still_shows_its_password(site, browser):
     browser.see("Shared with")
 
 
-@pytest.mark.ci
 def test_editing_an_alias_keeps_its_deleted_targets(site, browser):
     kept, deleted = site.user(), site.user()
     page = "/aliases/team@example.org"
@@ -788,7 +784,6 @@ def test_editing_an_alias_keeps_its_deleted_targets(site, browser):
     wait_until(lambda: site.admin.checked("GET", page)["deleted_targets"] == [])
 
 
-@pytest.mark.ci
 @pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
 def test_the_pages_show_what_cannot_send(site, browser):
     user = site.user()

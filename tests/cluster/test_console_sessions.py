@@ -12,6 +12,8 @@ from lib.consolec import Console
 from lib.waiting import wait_until
 from tidemark.node.cluster_secret import replace_secret
 
+pytestmark = pytest.mark.ci
+
 
 def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
     first, second, victim = cluster.ids()
@@ -72,7 +74,6 @@ def test_codes_are_used_and_counted_in_the_whole_cluster(cluster):
     assert statuses(app.wrong_code()) == [401] * 5 + [429] * 4
 
 
-@pytest.mark.ci
 def test_a_sign_out_during_an_outage_is_stored_afterward(make_cluster):
     cluster = make_cluster(partitions=1)
     account = cluster.account()

@@ -12,6 +12,8 @@ from lib.lost_bodies import scrub_now
 from lib.waiting import wait_until
 from repairs import stored
 
+pytestmark = pytest.mark.ci
+
 
 def no_current(data):
     os.remove(os.path.join(data, "state", "CURRENT"))
@@ -65,7 +67,6 @@ def test_a_node_refills_its_store_and_keeps_the_old_one_until_then(make_cluster,
     assert code == 0 and checked["messages"] == len(mails), text
 
 
-@pytest.mark.ci
 def test_the_scrubber_restores_the_record_of_this_start(make_cluster):
     cluster = make_cluster(partitions=1)
     os.remove(os.path.join(cluster.data(2), "boots"))

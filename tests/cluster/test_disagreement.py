@@ -14,6 +14,8 @@ from lib.ports import free_ports
 from lib.server import binary
 from lib.waiting import wait_until
 
+pytestmark = pytest.mark.ci
+
 LIMIT = 90.0  # seconds
 
 

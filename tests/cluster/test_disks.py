@@ -13,6 +13,8 @@ from lib.imapc import Closed, Lit
 from lib.mails import simple_mail
 from loads import STALL_LIMIT, Tally, append, subjects, timed
 
+pytestmark = pytest.mark.ci
+
 LEFT = 1 << 20
 FULL_LIMIT = 120.0   # files that the log has already are filled first
 LOOKED_AT = 2.0      # seconds, after a node says that its disk hangs
@@ -113,7 +115,6 @@ def test_too_many_disks_are_full(with_small_disks):
         assert cluster.connect(n, a, select="INBOX").cmd("STORE 1 +FLAGS (again%d)" % n).ok
 
 
-@pytest.mark.ci
 def test_mail_is_deleted_to_make_room(with_small_disks):
     """All disks are full: what takes away goes on, through every node."""
     cluster = with_small_disks(1, 2, 3)
@@ -225,7 +226,6 @@ def serves(cluster, node):
         return False
 
 
-@pytest.mark.ci
 def test_the_owners_disk_hangs(make_cluster):
     """The node is alive and answers heartbeats; it gives up by itself what it leads."""
     cluster = mounted(make_cluster, hanging_disks=(2,))

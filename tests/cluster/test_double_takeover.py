@@ -21,6 +21,8 @@ from tidemark.etcd_arguments import arguments
 from tidemark.messages import Trouble
 from tidemark.node import rejoin
 
+pytestmark = pytest.mark.ci
+
 OTHER = "127.0.0.2"
 PROBLEM = "both this machine and %s have taken over" % OTHER
 
@@ -79,7 +81,6 @@ def test_the_console_shows_a_double_takeover(pair, tmp_path_factory):
         assert browser.errors == []
 
 
-@pytest.mark.ci
 def test_exactly_one_of_two_concurrent_requests_gets_consent(pair, monkeypatch):
     hosts, etcds = {1: "127.0.0.1", 2: OTHER}, (pair[0].etcd(), pair[1])
     by_url = dict(zip(map(rejoin.client_url, hosts.values()), etcds))

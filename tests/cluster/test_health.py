@@ -15,6 +15,8 @@ from loads import append
 from status_mock import partition, show
 from tidemark import cluster_state, node_reports
 
+pytestmark = pytest.mark.ci
+
 LIMIT = 90.0  # seconds
 LANES = ("control", "bulk", "heartbeat")
 
@@ -96,7 +98,7 @@ def screen(cluster):
                           env=cluster.env, capture_output=True, text=True, timeout=LIMIT).stderr
 
 
-@pytest.mark.parametrize("lane", ["bulk", pytest.param("control", marks=pytest.mark.ci)])
+@pytest.mark.parametrize("lane", ["bulk", "control"])
 def test_an_idle_cluster_finds_a_blocked_port_and_serves_around_it(cluster, lane):
     account = cluster.account()
     victim, others = account.owner, cluster.others(account.owner)
@@ -115,7 +117,6 @@ def test_an_idle_cluster_finds_a_blocked_port_and_serves_around_it(cluster, lane
     wait_until(lambda: answering(cluster, "/readyz") == cluster.ids(), LIMIT)
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("lane", ["bulk", pytest.param("control", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("victims, ready", [([1, 2], [3]), ([1, 2, 3], [1, 2, 3])])
 def test_a_port_that_is_blocked_on_most_nodes_leaves_leaders_and_ready_nodes(
@@ -137,7 +138,6 @@ def test_one_blocked_direction_moves_no_leadership(cluster):
     assert cluster.owner(account.name) == 1
 
 
-@pytest.mark.ci
 def test_a_node_that_starts_with_a_blocked_port_is_the_one_that_is_named(cluster):
     """No handshake can finish, so messages pass in neither direction."""
     account = cluster.account()
@@ -193,7 +193,6 @@ def test_a_blocked_node_gets_no_new_replicas():
         cluster.wait_until(lambda s: len(held(s)) == 8, LIMIT)
 
 
-@pytest.mark.ci
 def test_an_idle_cluster_finds_a_hanging_disk_and_the_commits_that_it_stops(make_cluster):
     cluster = mounted(make_cluster, nodes=2, partitions=2, hanging_disks=(2,))
     cluster.wait_spread()

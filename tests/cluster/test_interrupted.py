@@ -15,6 +15,8 @@ from lib.clusters import ROOT
 from lib.ports import free_ports
 from lib.variants import slow
 
+pytestmark = pytest.mark.ci
+
 PRETENDED = os.path.join(ROOT, "tests", "cluster", "pretended.py")
 
 
@@ -100,7 +102,6 @@ def test_a_node_whose_restart_is_interrupted_runs(tmp_path, verb, files):
             return
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("files", [*slow(ALONE), MEMBER], ids=["alone", "member"])
 def test_a_restart_starts_a_node_that_is_stopped(tmp_path, files):
     m = Machine(tmp_path)
@@ -119,7 +120,6 @@ def test_a_service_that_cannot_start_is_tried_for_good(name):
     assert unit.get("ProcSubset", "all") == "all"
 
 
-@pytest.mark.ci
 def test_what_is_refused_names_the_way_on(tmp_path):
     m = Machine(tmp_path)
     m.put(**MEMBER)
@@ -131,7 +131,6 @@ def test_what_is_refused_names_the_way_on(tmp_path):
     assert "ops/node token" in m.said and "ops/node join" in m.said
 
 
-@pytest.mark.ci
 def test_who_was_alone_comes_back_if_it_is_made_a_cluster(tmp_path):
     """With the next boot at the latest; and the command may be repeated."""
     for cut, m in cuts(tmp_path):
@@ -185,7 +184,6 @@ lock_out.invite = lock_out.LockSteps.run = lock_out.replace_secret = nothing""")
     assert ("10.0.0.2:" in m.read("members")) == replaced, m.said
 
 
-@pytest.mark.ci
 def test_a_machine_that_has_lost_its_disk_joins_again(tmp_path):
     """What the administrator has configured goes on."""
     for cut, m in cuts(tmp_path):
@@ -388,7 +386,6 @@ def test_a_backup_begins_a_new_cluster_on_a_machine_of_the_old_one(tmp_path, pla
     assert "restored" in m.read("data/node") and m.has("data.old/node")
 
 
-@pytest.mark.ci
 def test_a_recovery_that_is_interrupted_can_be_repeated(tmp_path):
     """No member of the new etcd loses its log. The node learns where that one is."""
     for cut, m in cuts(tmp_path):
@@ -433,7 +430,6 @@ recover.EtcdMember.begin = begin_empty
 """
 
 
-@pytest.mark.ci
 def test_a_new_etcd_that_nobody_was_told_of_is_used_when_recover_is_repeated(tmp_path):
     """On a machine that had none: its node does not find it."""
     for cut, m in cuts(tmp_path, 4):
@@ -460,7 +456,6 @@ Node.wait_until = wait"""
 PAGE = '{"node":3,"nodes":[{"id":1,"state":"member"},{"id":3,"state":"member"}]}'
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("others, changed", [(3, SLOW), (2, "")], ids=["slow", "first"])
 def test_a_new_key_that_is_interrupted_is_not_followed_by_another(tmp_path, others, changed):
     """The others would wait for the end of the first, and this machine for them."""

@@ -19,6 +19,8 @@ from tidemark import programs
 from tidemark.cluster.etcds import Etcds
 from tidemark.etcd import Etcd
 
+pytestmark = pytest.mark.ci
+
 REFUSED = 78
 ALONE = {"cluster_initial_peers": "mail-0.mail"}
 STANDALONE = {"cluster_" + option: ""
@@ -91,7 +93,7 @@ def test_founding_waits_for_etcd_and_for_every_peer(pods):
 
 
 @pytest.mark.parametrize("point, loses_volume", [
-    pytest.param("setup.rows", False, marks=pytest.mark.ci),
+    ("setup.rows", False),
     pytest.param("setup.rows", True, marks=pytest.mark.slow),
     pytest.param("setup.identity", False, marks=pytest.mark.slow)])
 def test_founding_survives_a_crash(pods, point, loses_volume):
@@ -129,7 +131,6 @@ def test_a_node_finds_its_cluster_among_others_over_tls(pods):
     pods.wait_whole(1, 2)
 
 
-@pytest.mark.ci
 def test_a_wiped_etcd_founds_nothing_while_one_peer_has_data(pods):
     before = with_mail(pods)
     pods.empty("etcd", 0, 1)
@@ -242,7 +243,6 @@ def test_a_crashed_survivor_waits_for_the_operator(pods):
     assert after[0] != before[0] and after[1] == before[1]
 
 
-@pytest.mark.ci
 def test_three_empty_volumes_wait_for_the_old_disks(pods):
     before = with_mail(pods)
     pods.empty(0, 1, 2)
@@ -258,7 +258,6 @@ def test_three_empty_volumes_wait_for_the_old_disks(pods):
     assert mailbox(pods, 2) == before
 
 
-@pytest.mark.ci
 def test_the_admin_api_is_enough_to_manage_nodes(pods):
     before = with_mail(pods, env={"TIDEMARK_PROTOCOL": "9"})
     pods.kill(0, 1, 2)
@@ -331,7 +330,6 @@ def test_an_ingress_an_mta_and_plain_etcd_get_only_their_own_rights(pods):
     pods.stop(0)
 
 
-@pytest.mark.ci
 def test_a_recorded_node_rejoins_empty_but_creates_no_empty_cluster(pods):
     def start(*numbers, **more):
         for n in numbers:

@@ -14,6 +14,8 @@ from lib.lost_bodies import (LIMIT_SECONDS, SMALL_FILES, assert_served, erase, n
 from lib.server import with_hooks
 from lib.waiting import wait_until
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 def stored(make_cluster, monkeypatch):
@@ -95,7 +97,6 @@ def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
     await_named(cluster, leader, [1])
 
 
-@pytest.mark.ci
 def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     """The other replicas know that they have lost UID 2, but have not noticed the rest."""
     cluster = stored(nodes=4, options=["replace-after: 5s"], args="--collect-after 1")
@@ -122,7 +123,6 @@ def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     assert_served(cluster.connect(leader, cluster.joe), cluster.mails)
 
 
-@pytest.mark.ci
 def test_a_chunk_that_all_logs_have_lost_costs_only_its_message(make_cluster):
     cluster = make_cluster(partitions=1)
     cluster.joe, cluster.mails = cluster.account(), []
@@ -140,7 +140,6 @@ def test_a_chunk_that_all_logs_have_lost_costs_only_its_message(make_cluster):
     await_named(cluster, 1, [1])
 
 
-@pytest.mark.ci
 def test_a_missing_file_is_repaired_without_touching_newer_mail(stored):
     cluster = stored()
     stop(cluster, [2])

@@ -20,6 +20,8 @@ from lib.ports import free_ports
 from lib.submissions import at_limit, delivered, forwarded
 from lib.waiting import wait_until
 
+pytestmark = pytest.mark.ci
+
 ANN, BOB, SRS = "ann@a.example", "bob@b.example", "hoster-srs.example"
 CEO, MASTER, OUTSIDER = "ceo@bank.example", "support@a.example", "192.0.2.1"
 FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"
@@ -461,7 +463,6 @@ def test_a_certificate_reaches_postfix_and_all_nodes(site):
             wait_until(lambda: presented(port, "mail.b.example") == pem, step=0.2)
 
 
-@pytest.mark.ci
 def test_an_international_domain_is_signed(site):
     site.add_domain("bücher.example")
     site.admin.checked("PUT", "/accounts/%s/addresses" % ANN, {"addresses": ["x@bücher.example"]})
@@ -469,7 +470,6 @@ def test_an_international_domain_is_signed(site):
         assert site.signed_by(site.submit(author)) == "xn--bcher-kva.example"
 
 
-@pytest.mark.ci
 def test_mail_waits_while_the_key_is_unreadable(site):
     os.chmod(site.keys(1), 0o2700)
     try:
@@ -479,7 +479,6 @@ def test_mail_waits_while_the_key_is_unreadable(site):
         os.chmod(site.keys(1), 0o2750)
 
 
-@pytest.mark.ci
 def test_another_node_signs_and_takes_bounces(site):
     site.receive("out@a.example")
     with site.stack(2) as other:
@@ -506,7 +505,6 @@ def test_the_stack_that_release_0_14_printed_keeps_working(site, tmp_path, monke
         assert released.sent().recipients == [AUTHOR]
 
 
-@pytest.mark.ci
 def test_a_node_that_was_down_catches_up(site):
     site.add_domain("old.example")
     wait_until(lambda: signing_selector(site.keys(3), "old.example"))

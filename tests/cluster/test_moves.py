@@ -11,6 +11,8 @@ from lib.lost_bodies import erase
 from lib.waiting import let_time_pass, wait_until
 from loads import STALL_LIMIT, Tally, fill, subjects
 
+pytestmark = pytest.mark.ci
+
 PARTITIONS = 16
 DELETED = re.compile(r'surplus replica deleted" partition=(\d+)')
 
@@ -67,7 +69,6 @@ def test_a_node_comes_and_another_is_drained_and_removed(make_cluster):
     print("longest stall %.2f s" % t.longest)
 
 
-@pytest.mark.ci
 def test_a_node_that_has_missed_a_new_password_ends_no_session_when_it_leads_again(make_cluster):
     c = make_cluster(3, partitions=3, options=["copies: 2"], args="--collect-after 3")
     a = c.account()
@@ -109,7 +110,6 @@ def without_placer(c):
     return was
 
 
-@pytest.mark.ci
 def test_a_former_member_comes_back_when_it_is_needed(make_cluster):
     """Two of three are left, and the third has come back, but its placer is gone. When one of the two
     dies, changes wait for the former member, not for a placer."""
@@ -128,7 +128,6 @@ def test_a_former_member_comes_back_when_it_is_needed(make_cluster):
         assert subjects(c.connect(n, a, select="INBOX")) == t.done
 
 
-@pytest.mark.ci
 def test_a_stopping_node_divides_its_leaderships(make_cluster):
     """G11. Each node leads 32 partitions at first."""
     c = make_cluster(partitions=96)

@@ -19,6 +19,8 @@ from tidemark import recovery
 from tidemark.cluster_state import Cluster
 from tidemark.messages import Trouble
 
+pytestmark = pytest.mark.ci
+
 
 def accounts(cluster, count=8):
     """On several partitions, each with one message."""
@@ -110,7 +112,6 @@ def old_copy(cluster, node, running):
     return made, before
 
 
-@pytest.mark.ci
 def test_who_comes_back_with_an_old_copy_leads_nothing_that_it_lacks(make_cluster):
     """Etcd lives, and knows of no later run of this node."""
     cluster = make_cluster()
@@ -247,7 +248,6 @@ def test_a_copy_of_a_clusters_node_goes_on_alone(make_cluster):
         alone.remove()
 
 
-@pytest.mark.ci
 def test_whoever_leads_after_a_loss_gives_new_uidvalidities(make_cluster):
     """The recovery has named another one, and that never came to it."""
     cluster = make_cluster(partitions=2)

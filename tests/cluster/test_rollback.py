@@ -16,6 +16,8 @@ from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.server import binary
 
+pytestmark = pytest.mark.ci
+
 PARTITIONS = 3
 ALONE_SECONDS = 30  # R13
 
@@ -117,7 +119,6 @@ def test_neither_time_nor_a_clean_restart_ends_the_wait(cluster, mail):
     mail.check_whole()
 
 
-@pytest.mark.ci
 def test_removing_the_lost_node_ends_the_wait(cluster, mail):
     roll_back_one_of_two(cluster, mail)
     cluster.ops("remove", "--node", 2, "--lost")
@@ -139,7 +140,6 @@ def test_after_a_clean_stop_a_node_goes_on_alone(cluster, mail):
     mail.check_whole()
 
 
-@pytest.mark.ci
 def test_a_rolled_back_follower_blocks_no_writes(cluster, mail):
     """The leader cannot remove it in the meantime, because too few replicas would remain."""
     stop(cluster, 3)
@@ -204,7 +204,6 @@ def test_lost_mail_is_set_aside_and_can_be_restored(cluster, mail):
         assert sorted(found.values()) == sorted({*lost[a].values(), *mail.subjects[a].values()})
 
 
-@pytest.mark.ci
 def test_an_erasure_waits_for_the_lost_mail_of_its_partition(cluster, mail):
     """The new UIDVALIDITY comes with a gap in the account ids, which is no deletion."""
     erased = next(iter(lose_mail(cluster, mail)))
@@ -224,7 +223,6 @@ def test_an_erasure_waits_for_the_lost_mail_of_its_partition(cluster, mail):
     assert items(cluster, 3) == others
 
 
-@pytest.mark.ci
 def test_lost_mail_returns_if_nothing_was_written_since(cluster, mail):
     mail.subjects = lose_mail(cluster, mail)
     cluster.start(3)
@@ -296,7 +294,6 @@ def put_back_boots(cluster, node):
     shutil.copy(cluster.data(node) + ".copy/boots", cluster.data(node))
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("spoil", [put_back, damage_boots, remove_boots, put_back_boots])
 def test_a_directory_that_does_not_know_the_last_start_rejoins(cluster, mail, spoil):
     """The copy is of a stopped node, and so records a clean stop."""

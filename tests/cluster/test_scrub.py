@@ -15,6 +15,8 @@ from lib.server import with_hooks
 from lib.waiting import wait_until
 from repairs import assert_repaired, reports, stored
 
+pytestmark = pytest.mark.ci
+
 
 def versions(cluster):
     return [p["version"] for p in cluster.status()["partitions"]]

@@ -48,6 +48,7 @@ def start_appending(server, load):
     return t, ends
 
 
+@pytest.mark.ci
 def test_full_and_back(make_server, small_disk):
     server = make_server(parent=small_disk).start()
     server.admin.add("sue", books.PASSWORD)

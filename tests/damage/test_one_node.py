@@ -3,8 +3,8 @@ from damage_cases import cases
 from damage_cells import OneNodeRun
 
 
-@cases("one_node", quick=["state_current-removed", "bulk_newest-removed"],
-       ci=["state_manifest-flipped", "state-removed", "optional-truncated", "disk-truncated"])
+@cases("one_node", ci=["state_current-removed", "bulk_newest-removed", "state_manifest-flipped",
+                       "state-removed", "optional-truncated", "disk-truncated"])
 def test_all_tools(one_node, row, damage, tmp_path):
     OneNodeRun(one_node, row, damage, tmp_path).apply(OneNodeRun.TOOLS)
 

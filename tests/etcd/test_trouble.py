@@ -14,6 +14,8 @@ import etcds
 from lib.waiting import let_time_pass, wait_until
 from tidemark import certificates
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 def etcd(one_member, fresh):

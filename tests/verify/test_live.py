@@ -14,6 +14,8 @@ from tidemark.cli.__main__ import execute
 from tidemark.cli.table import load
 from tidemark.verify import program
 
+pytestmark = pytest.mark.ci
+
 ALONE = {"setup", "claims", "notes", "registers", "appends", "moves", "replicas"}
 NOT_EVERYWHERE = {"notes", "seen"}   # annotations of messages, and a \\Seen of everybody's own
 
