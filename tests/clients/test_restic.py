@@ -261,6 +261,7 @@ def test_a_doubtful_backup_is_copied_but_prunes_nothing(machine):
     assert "no backup of this server" in refusal() and m.server.admin.metrics()[METRIC] == 0
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("value, password", [("secret # ours", "secret # ours"),
                                              ('"secret" # ours', "secret#ours")])
 def test_a_comment_does_not_become_a_new_password(tmp_path: Path, value: str, password: str,
