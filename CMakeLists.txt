@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tidemark VERSION 0.15.0 LANGUAGES C)
+project(tidemark VERSION 0.16.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS OFF)

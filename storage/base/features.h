@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 10: what
+/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 11: what
  * they speak is closed. 2 to 4 never were, and know what 1 knows. */
 enum feature {
 	FEATURE_LARGE = 5,    /* messages above MESSAGE_PRESET_BYTES, log entries in groups */
