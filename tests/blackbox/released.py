@@ -14,10 +14,11 @@ import os
 import sys
 import tarfile
 
-from lib import imapc
+from lib import compressed, imapc
 from lib.imapc import Lit
 from lib.managesievec import WORKER, Sieve
 from lib.ports import free_ports
+from lib.retries import attempt
 from lib.server import ROOT, Server
 
 MAIL = b"From: ann@example.org\r\nSubject: mail %d\r\n\r\n%s\r\n"
@@ -116,6 +117,9 @@ def write(s, protocol):
         assert sieve(s).okay("SETACTIVE", "filter")
     if protocol >= 10:
         s.admin.checked("PUT", "/accounts/joe/sending", {"hour": 7})
+    if protocol >= 11:
+        assert attempt(s.ports["lmtp"], ["ann"]) == [250]  # It leaves a receipt.
+        compressed.await_compression(s.admin)
 
 
 def write_began(s):
@@ -163,6 +167,8 @@ def main():
             lines = [x for x in f if not x.startswith("pop3")]
         with open(s.config, "w") as f:
             f.writelines(lines)
+    if protocol >= 11:
+        s.env.update(compressed.SOON)
     try:
         s.start()
         write(s, protocol)

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 import released
+from lib import compressed
 from lib.bitflips import scrub
 from lib.imapc import Lit
 from lib.jmap_mail import Mail
@@ -48,7 +49,7 @@ def test_the_history_of_an_earlier_release_is_read_and_continued(old):
     assert trace(s, "joe", "--folder", "Box")[0] == 0
 
 
-@pytest.mark.parametrize("protocol", [1, 5, 6, 8, 9, 10])
+@pytest.mark.parametrize("protocol", [1, 5, 6, 8, 9, 10, 11])
 def test_all_is_there_and_goes_on(old, protocol):
     s, found = old(protocol)
     assert released.read(s, protocol) == found
@@ -66,6 +67,16 @@ def test_all_is_there_and_goes_on(old, protocol):
     c = released.log_in(s, "ann")
     c.okay("SELECT INBOX")
     assert b"Subject: mail 1" in c.okay("FETCH * BODY[]").one("FETCH").items["BODY[]"]
+
+
+@pytest.mark.local_bodies("examines the files of bulk/")
+def test_compressed_bodies_are_read(old):
+    s, _ = old(11)
+    assert compressed.files_by_partition(s.data)
+    joe = released.log_in(s, "joe")
+    joe.okay("EXAMINE INBOX")
+    assert joe.okay("FETCH 1 BODY[]").one("FETCH").items["BODY[]"] == \
+        released.MAIL % (3, b"long " * 50000)
 
 
 def subscribed(s, who):
