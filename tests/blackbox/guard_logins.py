@@ -8,16 +8,15 @@ import socket
 import ssl
 import uuid
 
-import pytest
-
 from lib import imapc
 from lib.guard_site import BLOCK, ELSEWHERE, MASTER, NO_SEND, OTHER_CUSTOMER, SEND_ONLY, Row
 from lib.jmapc import Jmap
 from lib.mails import simple_mail
 from lib.managesievec import Sieve, literal
+from lib.memory import resident_bytes, skip_if_sanitized
 from lib.popc import Pop
 from lib.scram import Scram
-from lib.server import is_sanitized, issue
+from lib.server import issue
 from lib.waiting import wait_until
 
 MIB = 1 << 20
@@ -141,17 +140,12 @@ def check_memory(site, begin):
     """Calls `begin` 48 times; each call starts a transfer of 8 MiB and does not finish it. The
     account may hold 64 MiB and 1 MiB for each connection; the rest of the bound is for the caches
     and write buffers that all accounts share."""
-    def resident_bytes():
-        with open("/proc/%d/status" % site.server.process.pid) as f:
-            return next(int(line.split()[1]) << 10 for line in f if line.startswith("RssAnon"))
-
-    if is_sanitized():
-        pytest.skip("ASan retains freed memory")
-    before = resident_bytes()
+    skip_if_sanitized()
+    before = resident_bytes(site.server.process.pid, "RssAnon")
     for _ in range(48):
         begin()
         assert site.user(messages=1).used() == 1  # a neighbor is still served
-    assert resident_bytes() - before < (64 + 48 + 100) * MIB
+    assert resident_bytes(site.server.process.pid, "RssAnon") - before < (64 + 48 + 100) * MIB
 
 
 def store_large(user):

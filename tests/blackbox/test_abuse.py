@@ -10,7 +10,7 @@ import pytest
 
 from lib.imapc import Closed, Lit, ProtocolError
 from lib.mails import simple_mail
-from lib.server import is_sanitized
+from lib.memory import assert_growth_below, resident_bytes
 from lib.variants import slow
 
 pytestmark = pytest.mark.tidemark_only
@@ -50,14 +50,7 @@ def flood(c, data, times):
 
 
 def memory(server):
-    """Resident bytes; 0 under a sanitizer, which keeps what was freed."""
-    if is_sanitized():
-        return 0
-    with open("/proc/%d/status" % server.process.pid) as f:
-        for line in f:
-            if line.startswith("VmRSS"):
-                return int(line.split()[1]) * 1024
-    return 0
+    return resident_bytes(server.process.pid)
 
 
 def test_a_line_without_end_before_login(connect, others, server):
@@ -65,7 +58,7 @@ def test_a_line_without_end_before_login(connect, others, server):
     c = connect()
     flood(c, b"a" * 65536, 600)
     drain(c, 5)
-    assert memory(server) - before < 64 << 20
+    assert_growth_below(memory(server) - before, 64 << 20)
 
 
 @pytest.mark.slow
@@ -74,7 +67,7 @@ def test_a_line_without_end_after_login(connect, account, others, server):
     c = connect(account)
     flood(c, b"a NOOP " + b"x" * 65536, 600)
     drain(c, 5)
-    assert memory(server) - before < 64 << 20
+    assert_growth_below(memory(server) - before, 64 << 20)
 
 
 def test_a_long_line_is_bad_or_bye(connect, account, others):
@@ -151,7 +144,7 @@ def test_literals_that_promise_much(connect, account, others, server):
     for _ in range(50):
         c = connect(account)
         c.send_raw(b"a APPEND INBOX {60000000+}\r\n" + b"x" * 1000)
-    assert memory(server) - before < 512 << 20  # of 3 GB; ASan holds back what is freed
+    assert_growth_below(memory(server) - before, 512 << 20)  # of 3 GB
 
 
 def test_a_literal_larger_than_the_limit_is_not_asked_for(connect, account):
@@ -201,7 +194,7 @@ def test_a_client_that_never_reads(connect, account, fill, others, server):
     except OSError:
         pass
     others()
-    assert memory(server) - before < 100 << 20
+    assert_growth_below(memory(server) - before, 100 << 20)
 
 
 @pytest.mark.ci
@@ -518,9 +511,10 @@ def test_very_many_address_fields(c, server):
     """Each adds to one list of the envelope; that must not cost memory by the square."""
     before = memory(server)
     c.okay("APPEND INBOX ", Lit(b"To: a@b\r\n" * 100000 + b"\r\n"))
-    assert memory(server) - before < 100 << 20
+    grown = memory(server) - before
     c.select()
     assert len(c.okay("FETCH 1 ENVELOPE").one("FETCH").items["ENVELOPE"][5]) > 1000
+    assert_growth_below(grown, 100 << 20)
 
 
 def test_envelope_with_very_many_addresses(c):

@@ -7,9 +7,10 @@ import pytest
 
 from lib import imapc
 from lib.mails import simple_mail
+from lib.memory import assert_growth_below, resident_bytes
 from lib.popc import Pop
 from lib.scram import Scram
-from lib.server import Server, is_sanitized
+from lib.server import Server
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -315,17 +316,14 @@ def test_a_mail_of_150_mb_is_not_held_in_memory(fill):
         mail = simple_mail(body=("." + "x" * 70 + "\r\n") * (150 * 1024 * 1024 // 73))
         fill(c, mails=[mail])
         c.close()
-
-        def memory():
-            with open("/proc/%d/status" % s.process.pid) as f:
-                return int(re.search(r"VmHWM:\s+(\d+)", f.read()).group(1))
-        before = memory()
+        before = resident_bytes(s.process.pid, "VmHWM")
         p = Pop(s.host, s.ports["pop3"])
         p.okay("USER joe")
         p.okay("PASS pass")
         assert p.many("RETR 1") == mail
-        assert is_sanitized() or memory() - before < 32 * 1024
+        grown = resident_bytes(s.process.pid, "VmHWM") - before
         p.close()
         assert s.stop() == 0
+        assert_growth_below(grown, 32 << 20)
     finally:
         s.remove()

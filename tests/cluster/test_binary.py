@@ -6,16 +6,14 @@ import random
 import pytest
 
 from lib.imapc import Lit
-from lib.server import is_sanitized
+from lib.memory import assert_growth_below, resident_bytes
 
 ATTACHMENT_BYTES = 46 << 20  # almost 64 MiB in base64
 MEMORY_BYTES = 32 << 20      # that it may take meanwhile
 
 
 def resident(cluster, node):
-    with open("/proc/%d/status" % cluster.nodes[node]["pid"]) as f:
-        line, = (x for x in f if x.startswith("VmHWM"))
-    return int(line.split()[1]) * 1024
+    return resident_bytes(cluster.nodes[node]["pid"], "VmHWM")
 
 
 def digest(c, what):
@@ -41,11 +39,12 @@ def test_a_large_attachment_through_every_node(cluster):
         b"Content-Transfer-Encoding: base64\r\n\r\n" +
         base64.encodebytes(data).replace(b"\n", b"\r\n")))
     wanted = len(data), hashlib.sha256(data).digest()
+    grown = []
     for n in cluster.ids():
         c = cluster.connect(n, a, select="INBOX")
         size = c.okay("FETCH 1 BINARY.SIZE[1]").one("FETCH").items["BINARY.SIZE[1]"]
         assert size == len(data)
         before = [resident(cluster, m) for m in cluster.ids()]
         assert digest(c, "BINARY.PEEK[1]") == wanted
-        after = [resident(cluster, m) for m in cluster.ids()]
-        assert is_sanitized() or all(y - x < MEMORY_BYTES for x, y in zip(before, after))
+        grown += [resident(cluster, m) - x for m, x in zip(cluster.ids(), before)]
+    assert_growth_below(max(grown), MEMORY_BYTES)
