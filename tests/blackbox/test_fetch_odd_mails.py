@@ -1,8 +1,9 @@
-"""FETCH on odd mails (tests/mail, and those that lie beside the checkout): what holds for every mail.
+"""FETCH on odd mails (tests/mail, and TIDEMARK_MORE_MAIL): what holds for every mail.
 
 It needs no reference: what RFC 3501 says of sections, sizes and lines must agree with itself and with
 the bytes that were stored. tests/unit/test_mail_mime.c holds what ENVELOPE and BODYSTRUCTURE are.
 """
+import os
 import random
 
 import pytest
@@ -142,11 +143,11 @@ def test_our_mails(c, first):
     check(c, [name for name in mails.all_names() if name.startswith(first)])
 
 
-@pytest.mark.slow
-@pytest.mark.skipif(not mails.others(), reason="no mails lie beside the checkout")
-@pytest.mark.parametrize("folder", sorted(mails.others()) or [None])
-def test_mails_beside_the_checkout(c, folder):
-    check(c, mails.others()[folder])
+@pytest.mark.ci
+@pytest.mark.skipif(not os.environ.get("TIDEMARK_MORE_MAIL"), reason="needs TIDEMARK_MORE_MAIL")
+def test_further_messages(connect, new_account):
+    for paths in mails.others().values():
+        check(connect(new_account()), paths)
 
 
 @pytest.mark.slow

@@ -4,7 +4,6 @@ import os
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 FOLDER = os.path.join(os.path.dirname(HERE), "mail")
-OTHERS = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(HERE))), "shared", "mail")
 
 
 def crlf(data):
@@ -23,10 +22,11 @@ def all_names():
 
 
 def others():
-    """{folder: [paths]} of the mails that lie beside the checkout, if there are any."""
-    out = {}
-    for path in sorted(glob.glob(os.path.join(OTHERS, "*", "*.eml"))):
-        out.setdefault(os.path.basename(os.path.dirname(path)), []).append(path)
+    """Returns the paths of the messages in TIDEMARK_MORE_MAIL (tests/mail/README.md), by folder."""
+    top, out = os.environ["TIDEMARK_MORE_MAIL"], {}
+    for path in sorted(glob.glob(os.path.join(glob.escape(top), "*", "*.eml"))):
+        out.setdefault(os.path.dirname(path), []).append(os.path.abspath(path))
+    assert out, "TIDEMARK_MORE_MAIL: %s has no files */*.eml" % top
     return out
 
 

@@ -9,6 +9,7 @@
 
 #include <check.h>
 #include <glob.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -75,12 +76,17 @@ static inline glob_t mail_fixtures(void)
 	return g;
 }
 
-/* ... and whatever others lie beside the checkout, for what holds for every mail. */
+/* Returns those and the messages in TIDEMARK_MORE_MAIL, for what holds for every message. */
 static inline glob_t mail_all(void)
 {
 	glob_t g = mail_fixtures();
+	const char *more = getenv("TIDEMARK_MORE_MAIL");
+	char pattern[PATH_MAX];
 
-	(void)glob("../shared/mail/*/*.eml", GLOB_APPEND, NULL, &g);
+	if (more == NULL || more[0] == '\0')
+		return g;
+	(void)snprintf(pattern, sizeof(pattern), "%s/*/*.eml", more);
+	ck_assert_msg(glob(pattern, GLOB_APPEND, NULL, &g) == 0, "no file matches %s", pattern);
 	return g;
 }
 
