@@ -657,13 +657,11 @@ def test_changedsince_with_bodies_and_without_parentheses(aware):
     assert [n for n, _ in got] == [2] and "MODSEQ" in got[0][1]
 
 
-@pytest.mark.parametrize("verb", ["FETCH", "UID FETCH"])
-@pytest.mark.parametrize("uids", ["1:5", "1:*", "1:9"])
+@pytest.mark.parametrize("uids, verb", [("1:5", "FETCH"), ("1:*", "FETCH"), ("1:5", "UID FETCH"),
+                                        ("1:*", "UID FETCH"), ("1:9", "UID FETCH")])
 def test_changedsince_with_a_body_sets_seen_on_nothing_else(aware, verb, uids):
     """... only returned for messages that have a bigger mod-sequence; what is not returned does
     not become \\Seen, and does not become newer by it."""
-    if verb == "FETCH" and uids == "1:9":
-        pytest.skip("no such numbers")
     c = aware(5)
     mark = max(modseqs(c).values())
     c.okay("STORE 2,4 +FLAGS.SILENT (x)")
