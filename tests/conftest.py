@@ -6,7 +6,6 @@ Against any other IMAP server, to see whether the tests themselves are right:
 Without --user each test takes a name of its own ("any name, password pass" of a test Dovecot).
 Tests marked tidemark_only hold what the pages in docs/ decide, where other servers may differ.
 """
-import hashlib
 import itertools
 import os
 import uuid
@@ -16,6 +15,7 @@ import pytest
 from lib import imapc, lmtpc
 from lib.mails import simple_mail
 from lib.server import Server, binary
+from runner.model import is_in_share
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BLACKBOX = os.path.join(HERE, "blackbox")
@@ -59,9 +59,8 @@ def pytest_configure(config):
 
 
 def keep_part(config, items, k, n):
-    """A test's part depends on its name alone, so parts that ran on different commits omit none."""
     def is_ours(item):
-        return int(hashlib.sha256(item.nodeid.encode()).hexdigest(), 16) % n == k - 1
+        return is_in_share(item.nodeid, "%d/%d" % (k, n))
     config.hook.pytest_deselected(items=[item for item in items if not is_ours(item)])
     items[:] = filter(is_ours, items)
 

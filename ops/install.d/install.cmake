@@ -19,7 +19,7 @@ install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 	PATTERN "*.service" EXCLUDE
 	PATTERN "*.timer" EXCLUDE
 	PATTERN "*.md" EXCLUDE
-	REGEX "/ops/(test|package|coverage.py|results.py)$" EXCLUDE)
+	REGEX "/ops/(test|package|coverage.py)$" EXCLUDE)
 install(FILES server/console/pages/plots.js server/console/pages/plots.css
 	DESTINATION ${SHARED}/server/console/pages)
 # The pages of ops/ forward the links of earlier releases to docs/.

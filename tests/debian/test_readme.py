@@ -1,6 +1,5 @@
 """The two commands of README.md work on a fresh system of each Debian release."""
 import os
-import re
 
 import pytest
 
@@ -23,8 +22,7 @@ def test_ops_run(release):
 
 
 def test_ops_test(release):
-    assert re.fullmatch(r"[1-9]\d* passed, 0 failed",
-                        trees.run(release, "ops/test").splitlines()[-1])
+    trees.run_tests(release)
 
 
 def test_installing_dovecot_leaves_no_service(release, boot):

@@ -2,6 +2,7 @@
 import contextlib
 import functools
 import os
+import re
 import select
 import shutil
 import socket
@@ -23,6 +24,16 @@ def run(release, *command):
                        stdin=subprocess.DEVNULL, capture_output=True)
     assert r.returncode == 0, r.stdout[-3000:] + r.stderr[-6000:]
     return r.stdout
+
+
+def run_tests(release, *options):
+    """Runs ops/test there. Its passed and skipped tests become part of this run's results."""
+    last = run(release, "ops/test", *options).splitlines()[-1]
+    assert re.fullmatch(r"[1-9]\d* passed, 0 failed", last)
+    if folder := os.environ.get("TEST_INNER"):
+        os.makedirs(folder, exist_ok=True)
+        shutil.copy(in_checkout(release, "build/test/tally.json"),
+                    os.path.join(folder, release + ".json"))
 
 
 def fresh(release):
