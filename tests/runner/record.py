@@ -38,7 +38,7 @@ class Result:
         counts = (self.minutes, self.passed, self.failed, *self.skipped.values(),
                   *self.inputs.values())
         if not all(isinstance(count, int) and count >= 0 for count in counts) or \
-                (self.failed == 0 and (self.failures or not self.passed)) or \
+                (self.failed == 0 and (self.failures or not (self.passed or self.skipped))) or \
                 len(self.passes) % DIGEST_CHARACTERS:
             raise ValueError("a result of commit %s has invalid counts" % self.commit)
 
@@ -96,4 +96,4 @@ def state_of(result: Result | None, since: str | None) -> str:
         return "other branch"
     if since is not None and git("merge-base", "--is-ancestor", since, result.commit) is None:
         return "too old"
-    return "passed"
+    return "passed" if result.passed > 0 else "cannot run"

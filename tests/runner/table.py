@@ -29,13 +29,16 @@ MODES = {
     "long": Mode("ops/test long", "asan", packages="build test long"),
 }
 
-# Tests that need not pass anywhere, each with its reason. * stands for any text.
+# Tests that need not pass anywhere, each with its reason. * stands for any text, and the names of
+# the tests that a debian piece starts begin with "inside RELEASE: ".
 EXCEPTIONS = {
     "*tests/blackbox/test_fetch_odd_mails.py::test_further_messages":
         "Its messages are optional, and not part of the repository.",
     "*tests/blackbox/test_sending_limits.py::test_a_flooded_alias_leaves_room_for_the_others"
     "[Postfix]":
         "This setup counts a copy only when it leaves, as cluster/test_mail_stack.py checks.",
+    "inside trixie: tests/blackbox/test_import_providers.py::test_the_logins_with_a_real_server":
+        "It needs Dovecot 2.3, and Debian 13 has 2.4.",
 }
 
 # Fuzzers that need not try FUZZ_INPUTS inputs, each with its own count and the reason.
