@@ -44,7 +44,8 @@ def test_a_test_that_is_newer_than_the_results(checkout):
     checkout.write("tests/a/test_a.py", TESTS + "def test_new(): pass")
     checkout.write("tests/c/test_c.py", "def test_other(): pass")
     assert checkout.fails("::test_new (b)", "long", "--table")
-    assert "::test_other (no row selects it)" in checkout.output
+    assert "tests/c/test_c.py: no row" in checkout.output
+    assert checkout.fails("4 passed, 1 failed", "long", "--continue")
     checkout.write("tests/c/test_c.py", "import nothing")
     assert checkout.fails("cannot list the tests in tests/c", "long", "--table")
 
@@ -81,6 +82,7 @@ def test_the_shares_of_a_row_have_each_test_once(checkout):
     ("tests/sim/sim_b.c", "", "tests/sim/sim_b.c: no row"),
     ("tests/b/run", "", "tests/b/run: no row"),
     ("tests/a/checks.py", "def test_b(): pass", "pytest does not collect test_b"),
+    ("tests/a/test_a.py", TESTS + "class B:\n def test_b(): pass", "not collect B::test_b"),
     ("tests/a/test_a.py", TESTS + "def test_plain(): pass", "test_plain is defined twice"),
     ("tests/a/test_a.py", TESTS.replace("slow", "slwo"), "'slwo' not found"),
     ("tests/a/test_a.py", TESTS.replace("slow", "ci"), "the mark slow, which no test has"),
@@ -97,6 +99,8 @@ def test_the_check_of_files(checkout, name, text, complaint):
     ('stage("a", Pytest("tests/a", without=("slow",)))', "", MEMORY + ": no row"),
     ('stage("a", Pytest("tests/a", keyword="plain")), ' + B, "", "test_costly: it has the mark ci"),
     (A + ', stage("b", Pytest("tests/b"))', "", "a row of b selects no test"),
+    (A + ', stage("b", Fuzzers(1, 9, {"fuzz_b": (5, "Slow.")}))', "", "fuzz_b matches no fuzzer"),
+    (A + ', stage("b", Fuzzers(1, 9, {"fuzz_b": (5, "")}))', "", "count above 0 and a reason"),
     (B, "", "the stage a of its lanes has no row"),
     (A, 'EXCEPTIONS = {"*::test_gone": "It is slow."}', "*::test_gone matches no test"),
     (A, 'EXCEPTIONS = {"*::test_memory": ""}', "has no reason")])

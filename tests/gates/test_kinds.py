@@ -91,6 +91,7 @@ add_test(NAME test_a COMMAND test_a)
 target_compile_options(test_a PRIVATE --coverage)
 target_link_options(test_a PRIVATE --coverage)
 """
+CHECKED = 'puts("100%: Checks: 7, Failures: 0, Errors: 0")'
 MAIL = "int pick(int x)\n{\n\tif (x)\n\t\treturn 1;\n\treturn 0;\n}\n"
 
 
@@ -103,18 +104,19 @@ def test_units_and_builds(checkout):
     checkout.project(PROGRAMS)
     checkout.write("storage/mail/mail.c", MAIL)
     checkout.table('stage("a", Units()), stage("b", Compiles())')
-    unit(checkout, 'puts("100%: Checks: 7, Failures: 0, Errors: 0")')
+    unit(checkout, CHECKED)
     assert checkout.run("--only", "a,b") == 0 and checkout.output.endswith("8 passed, 0 failed\n")
     for statements, complaint in (
             ("return 1", "FAILED test_a"),
             ('puts("50%: Checks: 4, Failures: 1, Errors: 1")', "2 passed, 2 failed"),
             ('puts("100%: Checks: 0, Failures: 0, Errors: 0")', "it ran no check"),
+            ("return 0", "it ran no check"),
             ("no C", "FAILED build debug")):
         unit(checkout, statements)
         assert checkout.fails(complaint, "--only", "a")
     assert checkout.fails("FAILED build debug", "--only", "b")
 
-    unit(checkout, "return 0")
+    unit(checkout, CHECKED)
     checkout.write("tests/unit/test_b.c", "")
     assert checkout.fails("FAILED test_b: CTest did not run it", "--only", "a")
     with open(checkout.path / "CMakeLists.txt", "a") as f:
@@ -122,15 +124,23 @@ def test_units_and_builds(checkout):
     assert checkout.fails("FAILED test_b", "--only", "a")
 
 
+def test_a_unit_test_that_is_skipped_inside_its_program(checkout):
+    checkout.project(PROGRAMS)
+    checkout.write("storage/mail/mail.c", MAIL)
+    checkout.table('stage("a", Units())')
+    unit(checkout, 'puts("skipped: as_root: needs root"); ' + CHECKED)
+    assert checkout.fails("passed nowhere: test_a: as_root", "long")
+
+
 def test_coverage(checkout):
     checkout.project(PROGRAMS)
     checkout.write("storage/mail/mail.c", MAIL)
     checkout.table('stage("a", Coverage((Units(),), 90, ("storage/mail",))), '
                    'stage("b", Coverage((Units(),), 90, ("storage/mial",)))')
-    unit(checkout, "pick(0); pick(1)")
+    unit(checkout, "pick(0); pick(1); " + CHECKED)
     assert checkout.run("--only", "a") == 0
     assert checkout.fails("storage/mial: the build has no lines", "--only", "b")
-    unit(checkout, "pick(0)")
+    unit(checkout, "pick(0); " + CHECKED)
     assert checkout.fails("storage/mail: 75.0 % of lines covered", "--only", "a")
     unit(checkout, "pick(0); return pick(1)")
     assert checkout.fails("FAILED test_a", "--only", "a")
@@ -164,6 +174,18 @@ def test_fuzzers(checkout):
     assert checkout.run("long", "--only", "a") == 0
     assert checkout.results()["a"]["inputs"] == {"fuzz_a": 1000}
     assert "fuzz_a tried 1000 inputs" in checkout.output
+
+
+def test_the_budgets_of_the_pages(tmp_path):
+    """It runs the real check on a copy of the checkout's index, with one more page."""
+    subprocess.run(["git", "checkout-index", "-a", "--prefix", "%s/" % tmp_path], cwd=ROOT,
+                   check=True)
+    (tmp_path / "docs/more.md").write_text("word " * 47_001)
+    (tmp_path / "tests/more.md").write_text("word " * 28_001)
+    subprocess.run("git init -q && git add -A", shell=True, cwd=tmp_path, check=True)
+    done = subprocess.run(["tests/lint/pages"], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 1
+    assert "limit is 47000" in done.stderr and "limit is 28000" in done.stderr
 
 
 @pytest.mark.parametrize("result,reason", [

@@ -92,6 +92,8 @@ def test_mistakes_stop_the_run_before_the_first_piece(checkout):
     assert long(checkout, "--since", "nothing") == (1, []) and "'nothing'" in checkout.output
     checkout.write("tests/long/results.json", "{\n<<<<<<< HEAD\n")
     assert long(checkout) == (1, []) and "line 2 column 1" in checkout.output
+    checkout.write("tests/long/results.json", '{"a": {}, "a": {}}')
+    assert long(checkout) == (1, []) and "'a' occurs twice" in checkout.output
 
 
 @pytest.mark.parametrize("edit", [{"failed": "0"}, {"skipped": None}, {"passed": 0},

@@ -28,6 +28,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 START_LIMIT = 180.0  # seconds; a debug build under ASan on a busy machine
 STOP_LIMIT = 180.0  # likewise
+INHERITED = frozenset(os.environ)
 
 
 def binary():
@@ -38,6 +39,23 @@ def with_hooks():
     """Are there crash and fault points in the binary?"""
     with open(binary(), "rb") as f:
         return b"TIDEMARK_CRASH_AT" in f.read()
+
+
+@functools.cache
+def reads_variable(program, name):
+    with open(program, "rb") as f:
+        return name.encode() + b"\0" in f.read()
+
+
+def skip_if_hook_is_missing(env):
+    """The release build ignores the variables that are hooks, so a test that sets one would miss
+    its subject. All tests set the quiet time of the index, and only to save time."""
+    if "PYTEST_CURRENT_TEST" not in os.environ or reads_variable(binary(), "TIDEMARK_CRASH_AT"):
+        return
+    for name in sorted(env.keys() - INHERITED - {"TIDEMARK_INDEX_QUIET_MILLISECONDS"}):
+        if name.startswith("TIDEMARK_") and not reads_variable(binary(), name):
+            import pytest  # The measurements use this module without it.
+            pytest.skip("built without TIDEMARK_HOOKS")
 
 
 @functools.cache
@@ -220,6 +238,8 @@ class Server:
         return self
 
     def launch(self):
+        if self.program is None:
+            skip_if_hook_is_missing(self.env)
         self.logs = []
         self.ready = threading.Event()  # or it has ended
         self.is_up = False

@@ -8,11 +8,11 @@ import sys
 import threading
 from typing import NoReturn
 
-from runner import gaps, long_run, readme
+from runner import collect, gaps, long_run, readme
 from runner.commands import Lane, NotPrepared, end_all_commands, programs_of
 from runner.model import Table
 from runner.sets import concurrently
-from runner.stages import failure_of, install, new_lane, run_jobs
+from runner.stages import install, new_lane, run_jobs
 from runner.tally import Tally, say
 
 
@@ -23,14 +23,17 @@ class Parser(argparse.ArgumentParser):
 
 def parse(table: Table, arguments: list[str]) -> argparse.Namespace:
     parser = Parser(add_help=False, allow_abbrev=False)
-    parser.add_argument("mode", nargs="?", default="full", choices=table.modes)
-    for option in ("--only", "--since", "--piece"):
+    parser.add_argument("mode", nargs="?", default="full")
+    for option in ("--only", "--since"):
         parser.add_argument(option)
     action = parser.add_mutually_exclusive_group()
+    action.add_argument("--piece")
     for option in ("--table", "--stages", "--pieces", "--check", "--fix"):
         action.add_argument(option, action="store_true")
     action.add_argument("--continue", dest="resume", action="store_true")
     options = parser.parse_intermixed_args(arguments)
+    if options.mode not in table.modes:
+        parser.error("unknown argument '%s'" % options.mode)
     if options.mode != "long":
         if options.since or options.piece or options.table or options.resume:
             parser.error("this option applies only to ops/test long")
@@ -64,7 +67,7 @@ def short_run(table: Table, mode: str, only: str | None) -> Tally:
             tally.add(run_jobs(stage, table.jobs(mode, stage), lane))
         return tally
 
-    first = new_lane(mode, os.environ.pop("TEST_OUT", "build/test"))
+    first = new_lane(mode)
     try:
         if mode == "full" and not only:
             install_while_building(table, first)
@@ -73,7 +76,7 @@ def short_run(table: Table, mode: str, only: str | None) -> Tally:
         lanes = ((0, only.replace(",", " ")),) if only else table.modes[mode].lanes
         tally = concurrently(run_lane, lanes)
     except NotPrepared as e:
-        tally = failure_of(e)
+        tally = e.tally()
     tally.write(first.log("tally", ".json"))
     with open(first.log("notes", ""), "a", encoding="utf-8") as f:  # .ci/run repeats them last.
         f.writelines("failed: %s\nbecause: %s\n" % failure for failure in tally.failures.items())
@@ -89,7 +92,8 @@ def run(table: Table, options: argparse.Namespace) -> int:
     elif options.fix:
         readme.write(table)
     elif options.check:
-        found = [*gaps.faults_of(table), *readme.faults_of(table)]
+        install("test")
+        found = [*gaps.faults_of(table, collect.all_tests()), *readme.faults_of(table)]
         print("\n".join(found) or "table: fine")
         return 1 if found else 0
     else:
@@ -107,6 +111,11 @@ def main(table: Table, arguments: list[str]) -> int:
         signal.signal(signal.SIGHUP, signal.default_int_handler)
     try:
         return run(table, options)
+    except collect.NotCollected as e:
+        print("%s\n0 passed, 1 failed" % e)
+        return 1
+    except BrokenPipeError:  # The reader of a list has ended.
+        os._exit(1)
     except KeyboardInterrupt:
         end_all_commands()
         hint = "; ops/test long --continue runs the pieces without a pass"

@@ -10,12 +10,12 @@ import subprocess
 import threading
 from collections.abc import Mapping, Sequence
 
-from runner.tally import last_line
+from runner.tally import Tally, last_line, show_end
 
 PYTHON = "/usr/bin/python3"  # Debian's, which has pytest
 CUT_OFF = 124  # the exit code of `timeout`
 ALL_TARGETS = ("all",)
-interrupted = threading.Event()  # Once it is set, no lane starts another command.
+interrupted = threading.Event()  # Once it is set, the lanes end.
 
 
 def programs_of(preset: str) -> tuple[str, ...]:
@@ -54,6 +54,12 @@ class NotPrepared(Exception):
         super().__init__(last_line(log))
         self.name, self.log = name, log
 
+    def tally(self) -> Tally:
+        tally = Tally()
+        tally.add_failure(self.name, str(self))
+        show_end(self.log)
+        return tally
+
 
 @dataclasses.dataclass
 class Lane:
@@ -81,6 +87,8 @@ class Lane:
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
         self.cpu_seconds += usage.ru_utime + usage.ru_stime
+        if interrupted.is_set():
+            raise KeyboardInterrupt
         return process.returncode
 
     def run_locked(self, name: str, script: str) -> None:

@@ -5,6 +5,8 @@ import xml.etree.ElementTree as tree
 from runner.tally import COMPLAINT, Tally
 
 CHECKS = re.compile(r"\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)")
+SKIPS = re.compile(r"^skipped: (\w+): (.*)", re.M)  # from tests/unit/skip.h
+ADDED = re.compile(r"^added: (\w+)$", re.M)  # likewise
 REASON_MAX_CHARACTERS = 400
 
 
@@ -35,9 +37,9 @@ def why_failed(case: tree.Element) -> str:
 
 
 def count_case(case: tree.Element, tally: Tally) -> None:
-    """A `check` program is one case, but prints how many checks it ran."""
-    name, skipped = name_of(case), case.find("skipped")
-    found = CHECKS.findall(case.findtext("system-out") or "")
+    """A `check` program is one case, but prints how many checks it ran, and which it skipped."""
+    name, skipped, output = name_of(case), case.find("skipped"), case.findtext("system-out") or ""
+    found = CHECKS.findall(output)
     checks = sum(int(f[0]) for f in found)
     failed = sum(int(f[1]) + int(f[2]) for f in found)
     # CTest reports a program that is missing as "notrun", and as skipped.
@@ -46,10 +48,12 @@ def count_case(case: tree.Element, tally: Tally) -> None:
         tally.passed += max(checks - (failed or 1), 0)
     elif skipped is not None:
         tally.skips[name] = why_skipped(skipped)
-    elif found and checks == 0:
+    elif checks == 0 and name.startswith("test_"):  # pytest's names begin with their folder
         tally.add_failure(name, "it ran no check")
     elif name:  # pytest leaves a case without a name when it is interrupted
         tally.add_pass(name, checks or 1)
+        tally.passes += ["%s: %s" % (name, test) for test in ADDED.findall(output)]
+        tally.skips |= {"%s: %s" % (name, test): why for test, why in SKIPS.findall(output)}
 
 
 def read(path: str) -> Tally:

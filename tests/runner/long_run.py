@@ -4,14 +4,14 @@ A piece's result is recorded as soon as it ends, so an interruption loses only t
 """
 import argparse
 import collections
+import os
 import sys
 import time
 from collections.abc import Mapping, Sequence
 
 from runner import collect, gaps, record
-from runner.model import Job, Table
+from runner.model import Job, Table, Test
 from runner.record import Result, digest_of, state_of
-from runner.sets import INSIDE
 from runner.stages import install, new_lane, run_jobs
 from runner.tally import Tally
 
@@ -41,10 +41,15 @@ def choose(pieces: Pieces, only: str | None) -> Pieces:
 
 
 def run_piece(piece: str, jobs: Sequence[Job]) -> Tally:
-    lane = new_lane("long", "build/test/" + piece.replace(":", "-").replace("/", "-of-"))
+    lane = new_lane("long", piece.replace(":", "-").replace("/", "-of-"))
     tally = run_jobs("piece " + piece, jobs, lane)
     tally.write(lane.log("tally", ".json"))
     return tally
+
+
+def is_inner(name: str) -> bool:
+    """Returns whether only another test reports this one: a debian piece, or a unit test."""
+    return ": " in name.partition("[")[0]
 
 
 def result_of(piece: str, jobs: Sequence[Job]) -> Result:
@@ -56,7 +61,7 @@ def result_of(piece: str, jobs: Sequence[Job]) -> Result:
                   round((time.monotonic() - begun) / 60), tally.passed, tally.failed,
                   [name[:REASON_MAX_CHARACTERS] for name in tally.failures][:NAMES_MAX],
                   dict(collections.Counter(reasons)), tally.inputs,
-                  sorted(name for name in tally.skips if name.startswith(INSIDE)),
+                  sorted(name for name in tally.skips if is_inner(name)),
                   "".join(sorted(set(map(digest_of, tally.passes)))))
 
 
@@ -82,22 +87,22 @@ def print_table(pieces: Pieces, results: Mapping[str, Result], since: str | None
             print("    it took longer than its %d minutes" % minutes_of(jobs))
 
 
-def count_gaps(table: Table, chosen: Pieces, results: Mapping[str, Result]) -> int:
-    """Prints the tests that have passed in none of `results`, and returns their number. If only
-    some pieces are chosen, it disregards the tests that another piece could still pass."""
-    try:
-        tests = gaps.pieces_of_tests(table, collect.all_tests())
-    except collect.NotCollected as e:
-        print(e)
-        return 1
-    for piece, result in results.items():
-        for name in result.skipped_inside:
-            tests.setdefault(name, []).append(piece)
-    is_whole = len(chosen) == len(table.pieces())
-    due = [name for name, pieces in tests.items() if is_whole or pieces and {*pieces} <= {*chosen}]
-    digests = {digest for result in results.values() for digest in result.digests()}
-    lines = ["passed nowhere: %s (%s)\n" % (name, ", ".join(tests[name]) or "no row selects it")
-             for name in gaps.passed_nowhere(table, due, lambda name: digest_of(name) in digests)]
+def gaps_of(table: Table, collected: Sequence[Test], ran: set[str],
+            since: str | None) -> dict[str, list[str]]:
+    """The tests that passed in a failed piece count, because that piece fails the run anyway."""
+    return gaps.passed_nowhere(table, collected, {
+        name: result for name, result in record.load().items() if name in table.pieces()
+        and (name in ran or state_of(result, since) in ("passed", "FAILED"))})
+
+
+def count_gaps(table: Table, chosen: Pieces, ran: set[str], since: str | None) -> int:
+    """Prints the tests that have passed nowhere, and returns their number. If only some pieces are
+    chosen, it reports only the tests that no other piece selects."""
+    collected, is_whole = collect.all_tests(), len(chosen) == len(table.pieces())
+    lines = [fault + "\n" for fault in gaps.faults_of_tests(table, collected)] * is_whole
+    lines += ["passed nowhere: %s (%s)\n" % (name, ", ".join(pieces))
+              for name, pieces in gaps_of(table, collected, ran, since).items()
+              if pieces and {*pieces} <= {*chosen}]
     with open(GAPS_FILE, "w", encoding="utf-8") as f:
         f.writelines(lines)
     sys.stdout.writelines(lines[:GAPS_MAX])
@@ -110,15 +115,19 @@ def judge(table: Table, chosen: Pieces, ran: set[str], since: str | None) -> Tal
     """A piece that has just run counts even with uncommitted changes."""
     results, tally = record.load(), Tally()
     print_table(chosen, results, since)
-    states = {name: state_of(results.get(name), since) for name in table.pieces()}
     for name in chosen:
-        if name in ran or states[name] in ("passed", "FAILED"):
+        if name in ran or state_of(results.get(name), since) in ("passed", "FAILED"):
             tally.add(Tally(results[name].passed, results[name].failed))
         else:
             tally.failed += 1  # Nothing shows that this piece passes.
-    tally.failed += count_gaps(table, chosen, {
-        name: results[name] for name in states if name in ran or states[name] == "passed"})
+    tally.failed += count_gaps(table, chosen, ran, since)
     return tally
+
+
+def is_complete(table: Table, piece: str, collected: Sequence[Test], since: str | None) -> bool:
+    """Returns whether the piece has passed, and each of its tests has passed somewhere."""
+    return state_of(record.load().get(piece), since) == "passed" and \
+        not any(piece in pieces for pieces in gaps_of(table, collected, set(), since).values())
 
 
 def run(table: Table, options: argparse.Namespace) -> Tally:
@@ -127,16 +136,14 @@ def run(table: Table, options: argparse.Namespace) -> Tally:
     pieces = table.pieces()
     chosen = choose(pieces, options.piece or options.only)
     record.load()  # A damaged file must stop the run before the first piece.
+    os.makedirs(os.path.dirname(GAPS_FILE), exist_ok=True)
     install("test" if options.table else table.modes["long"].packages)
-    new_lane("long", "build/test")
     if options.piece:
         return run_piece(options.piece, [job for jobs in chosen.values() for job in jobs])
 
-    ran = set()
+    ran, collected = set(), collect.all_tests() if options.resume else []
     for name in [] if options.table else chosen:
-        last = record.load().get(name)
-        if not (options.resume and state_of(last, options.since) == "passed"
-                and last is not None and last.passes):
+        if not (options.resume and is_complete(table, name, collected, options.since)):
             record.store(name, result_of(name, chosen[name]), pieces)
             ran.add(name)
     return judge(table, chosen, ran, options.since)

@@ -44,6 +44,10 @@ class TestSet:
         """Returns what must be built in the row's build."""
         return programs_of(job.build)
 
+    def faults(self) -> Iterator[str]:
+        """Yields the mistakes in the set's own fields."""
+        return iter(())
+
     def select(self, job: "Job", collected: Sequence[Test]) -> list[Test]:
         """Returns the tests that run() is to run. `collected` has all of pytest's."""
         raise NotImplementedError

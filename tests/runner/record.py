@@ -1,5 +1,6 @@
 """record.py: tests/long/results.json, the latest result of each piece of the long run."""
 import base64
+import collections
 import dataclasses
 import hashlib
 import json
@@ -8,6 +9,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterable
+from typing import Any
 
 RESULTS = "tests/long/results.json"
 DIGEST_CHARACTERS = 7
@@ -28,7 +30,7 @@ class Result:
     failures: list[str]
     skipped: dict[str, int]  # how many tests for each reason
     inputs: dict[str, int] = dataclasses.field(default_factory=dict)  # that each fuzzer tried
-    skipped_inside: list[str] = dataclasses.field(default_factory=list)  # on another system
+    skipped_inside: list[str] = dataclasses.field(default_factory=list)  # other tests
     passes: str = ""  # the digests of the passed tests' names; absent before release 0.16.0
 
     def __post_init__(self) -> None:
@@ -59,10 +61,19 @@ def differs_from(commit: str) -> bool:
         git("ls-files", "--others", "--exclude-standard", *paths) != ""
 
 
+def without_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    """A merge that keeps both lines of a piece could hide its failure."""
+    for name, count in collections.Counter(name for name, _ in pairs).items():
+        if count > 1:
+            raise ValueError("'%s' occurs twice" % name)
+    return dict(pairs)
+
+
 def load() -> dict[str, Result]:
     try:
         with open(RESULTS, encoding="utf-8-sig") as f:
-            return {name: Result(**row) for name, row in json.load(f).items()}
+            return {name: Result(**row) for name, row in
+                    json.load(f, object_pairs_hook=without_duplicates).items()}
     except FileNotFoundError:
         return {}
     except (ValueError, TypeError, AttributeError) as e:

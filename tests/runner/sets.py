@@ -11,11 +11,11 @@ import os
 import re
 import shlex
 import shutil
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeVar
 
 from runner import junit
-from runner.commands import ALL_TARGETS, PYTHON, Lane, programs_of, why_it_ended
+from runner.commands import ALL_TARGETS, PYTHON, Lane, NotPrepared, programs_of, why_it_ended
 from runner.model import Job, Test, TestSet, is_in_share
 from runner.tally import Tally, last_line, lines_of, say, show_end
 
@@ -89,16 +89,19 @@ class Pytest(TestSet):
     def expanded(self, paths: str) -> list[str]:
         return [p for word in paths.split() for p in sorted(glob.glob(word)) or [word]]
 
+    def omitted_marks(self, job: Job) -> list[str]:
+        return [mark for mark in job.mode.omits + self.without if mark != self.only]
+
     def select(self, job: Job, collected: Sequence[Test]) -> list[Test]:
         below = tuple(p + end for p in self.expanded(self.paths) for end in ("/", "::", "["))
-        omitted, unwanted = self.expanded(self.omit), {*job.mode.omits, *self.without}
+        omitted, unwanted = self.expanded(self.omit), {*self.omitted_marks(job)}
         return [t for t in collected if (t.name + "[").startswith(below) and t.file not in omitted
                 and self.keyword in t.name and not t.marks & unwanted
                 and (not self.only or self.only in t.marks)
                 and is_in_share(t.name, job.share or self.share)]
 
     def run(self, job: Job, lane: Lane) -> Tally:
-        marks = [self.only] * bool(self.only) + ["not " + m for m in job.mode.omits + self.without]
+        marks = [self.only] * bool(self.only) + ["not " + m for m in self.omitted_marks(job)]
         share = job.share or self.share
         command = [PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider",
                    "-m", " and ".join(marks), "-k", self.keyword, *["--part", share] * bool(share),
@@ -144,6 +147,7 @@ class Units(TestSet):
         remove(results)
         code = lane.run(["ctest", "--test-dir", "build/" + job.build, "-j3", "--timeout", "900",
                          "--output-on-failure", "--test-output-size-passed", "65536",
+                         "--test-output-truncation", "middle",
                          "--output-junit", results, "-R", "^(%s)$" % "|".join(wanted)],
                         lane.log(name), environment=job.environment(lane))
         tally = read_results(name, code, lane)
@@ -226,8 +230,11 @@ class Lint(TestSet):
 
     def run(self, job: Job, lane: Lane) -> Tally:
         def check(test: Test) -> Tally:
-            if stem(test.file) in self.with_server:
-                lane.build(job.build, programs_of(job.build))
+            try:
+                if stem(test.file) in self.with_server:
+                    lane.build(job.build, programs_of(job.build))
+            except NotPrepared as e:
+                return e.tally()
             return run_step(test.name, [test.file], job, lane)
         return concurrently(check, self.select(job))
 
@@ -239,6 +246,13 @@ class Fuzzers(TestSet):
     inputs: int
     fewer: Mapping[str, tuple[int, str]]  # exceptions: a fuzzer's own count, and the reason
     more_seconds: int = 900  # that it gets to reach the count
+
+    def faults(self) -> Iterator[str]:
+        for name, (inputs, reason) in self.fewer.items():
+            if not os.path.exists("tests/fuzz/%s.c" % name):
+                yield "the exception %s matches no fuzzer" % name
+            if inputs <= 0 or not reason.strip():
+                yield "the exception %s needs a count above 0 and a reason" % name
 
     def select(self, job: Job, collected: Sequence[Test] = ()) -> list[Test]:
         return [Test(stem(file), file) for file in sorted(glob.glob("tests/fuzz/fuzz_*.c"))

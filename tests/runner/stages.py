@@ -7,8 +7,9 @@ from collections.abc import Iterable
 
 from runner.commands import Lane, NotPrepared, shell
 from runner.model import Job
-from runner.tally import Tally, say, show_end
+from runner.tally import Tally, say
 
+OUT = os.environ.pop("TEST_OUT", "") or "build/test"
 # ASan keeps freed memory out of use, and needs new memory instead. With 16 MB of it instead of 256,
 # a server costs half as much. No program ends with 99 by itself.
 SHORT_ASAN_OPTIONS = "quarantine_size_mb=16:thread_local_quarantine_size_kb=256:exitcode=99"
@@ -22,10 +23,11 @@ def long_environment() -> dict[str, str]:
     return {**kept, "TIDEMARK_LONG": "1"}
 
 
-def new_lane(mode: str, out: str) -> Lane:
+def new_lane(mode: str, folder: str = "") -> Lane:
     """The unit tests and the soak get the same seed in every short run, and new ones in pieces."""
+    out = os.path.join(OUT, folder)
     os.makedirs(out, exist_ok=True)
-    os.makedirs("build", exist_ok=True)
+    os.makedirs("build/test", exist_ok=True)
     if mode == "long":
         return Lane(out, long_environment())
     return Lane(out, {"ASAN_OPTIONS": SHORT_ASAN_OPTIONS, "TEST_SEED": "1", **os.environ})
@@ -37,13 +39,6 @@ def install(packages: str) -> None:
         sys.exit(1)
 
 
-def failure_of(e: NotPrepared) -> Tally:
-    tally = Tally()
-    tally.add_failure(e.name, str(e))
-    show_end(e.log)
-    return tally
-
-
 def run_job(job: Job, lane: Lane) -> Tally:
     try:
         for script in job.row.needs:
@@ -53,7 +48,7 @@ def run_job(job: Job, lane: Lane) -> Tally:
         lane.build(job.build, job.row.tests.targets(job))
         tally = job.row.tests.run(job, lane)
     except NotPrepared as e:
-        return failure_of(e)
+        return e.tally()
     if tally.passed == tally.failed == 0:
         tally.add_failure(job.name, "no test passed, and %d were skipped" % len(tally.skips))
     return tally

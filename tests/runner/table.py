@@ -39,6 +39,8 @@ EXCEPTIONS = {
         "This setup counts a copy only when it leaves, as cluster/test_mail_stack.py checks.",
     "inside trixie: tests/blackbox/test_import_providers.py::test_the_logins_with_a_real_server":
         "It needs Dovecot 2.3, and Debian 13 has 2.4.",
+    "inside trixie: test_text_index: the_old_index_serves_until_the_new_one_is_ready":
+        "Its old index has the Unicode tables of Debian 12, and others cause a rebuild.",
 }
 
 # Fuzzers that need not try FUZZ_INPUTS inputs, each with its own count and the reason.
@@ -110,7 +112,7 @@ STAGES = (
           Row(DAILY + LONG, Pytest(BLACKBOX, 5), shares=4, env=FOUR_LOOPS),
           Row(CI, Pytest(BLACKBOX, 5, share="1/32"), scope="3%", env=FOUR_LOOPS)),
     Stage("blackbox_variants", "Its tests with the mark `ci`",
-          Row(CI, Pytest(BLACKBOX, 4, only="ci"), "debug", env=FOUR_LOOPS)),
+          Row(SHORT, Pytest(BLACKBOX, 4, only="ci"), "debug", env=FOUR_LOOPS)),
     Stage("blackbox_remote", "The same, routed as if to another node (`--route remote`)",
           Row(EVERY, Pytest(BLACKBOX, 4), shares=4, env={"TIDEMARK_ARGS": "--route remote"})),
     Stage("blackbox_lossy", "The same, with frames dropped and duplicated (`--route lossy`)",
@@ -121,8 +123,11 @@ STAGES = (
     Stage("blackbox_cold", "The same, with every body in an object store (`TIDEMARK_COLD=1`)",
           Row(EVERY, Pytest(BLACKBOX, 4, omit=files("blackbox", "cold_*"), without=("slow",)),
               shares=3, scope="most", env={"TIDEMARK_COLD": "1"})),
+    # This build has no hooks, so the tests that need one skip themselves. Nor does it have the
+    # driver of the omitted file.
     Stage("release", "The protocols and the limits of memory, on the build that users get",
-          Row(EVERY, Pytest(BLACKBOX, 4), "release", shares=2, env=FOUR_LOOPS),
+          Row(EVERY, Pytest(BLACKBOX, 4, omit=files("blackbox", "object_stores")), "release",
+              shares=2, env=FOUR_LOOPS),
           Row(LONG, Pytest(files("cluster", "binary every_node"), 2, by_file=True), "release",
               part="cluster", needs=ETCD)),
     Stage("verify", "The consistency checker rejects wrong histories",
@@ -147,7 +152,7 @@ STAGES = (
           Row(LONG, Pytest("tests/cluster", 2, by_file=True, omit=files("cluster", "matrix")),
               shares=8, needs=ETCD, also_builds=DEBUG_TOO)),
     Stage("variants", "The other tests with the mark `ci`",
-          Row(CI, Pytest("tests/cluster tests/damage tests/etcd tests/verify " +
+          Row(SHORT, Pytest("tests/cluster tests/damage tests/etcd tests/verify " +
                          files("clients", "restic postfix"), 3, by_file=True, only="ci"), "debug",
               needs=ETCD)),
     Stage("matrix", "Every operator action, interrupted by every kind of failure",
@@ -186,7 +191,7 @@ STAGES = (
           Row(EVERY, Compiles(), "fuzz", needs=CLANG)),
     Stage("fuzz", "The parsers under libFuzzer, each with at least {:,} inputs".format(FUZZ_INPUTS),
           Row(SHORT, Fuzzers(20, FUZZ_INPUTS, FEWER_INPUTS), "fuzz", needs=CLANG),
-          Row(LONG, Fuzzers(150, FUZZ_INPUTS, FEWER_INPUTS), "fuzz", shares=2)),
+          Row(LONG, Fuzzers(180, FUZZ_INPUTS, FEWER_INPUTS), "fuzz", shares=2)),
     Stage("tsan", "Data races in units, one server and a cluster",
           Row(SHORT, Units(UNITS_WHERE_THREADS_MEET), "tsan", scope="some units", env=TSAN),
           Row(LONG, Pytest(files("blackbox", "sessions*"), without=("slow",)), "tsan", "server",

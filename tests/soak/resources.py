@@ -25,7 +25,8 @@ TOLERANCES = {"memory": (0.1, 8, 150), "threads": (0.05, 3, 30), "descriptors": 
 STEADY = 12
 # The faults add and remove nodes, so a node's count omits what the links to its peers should take.
 DESCRIPTORS_PER_PEER = 20
-KINDS = ["resource " + name for name in TOLERANCES]
+# A sanitizer retains freed memory.
+KINDS = ["resource " + name for name in TOLERANCES if name != "memory" or not is_sanitized()]
 
 
 def disk_usage(folder):
@@ -99,10 +100,10 @@ class Resources:
                 server, dict(thread_names(pid) - self.first_threads[server])))
         for (server, name), series in self.series.items():
             print("%s %s: %s" % (server, name, " ".join(map(str, series))))
-            if len(series) < 2:
+            if len(series) < 2 or "resource " + name not in KINDS:
                 continue
             with self.tally.checking("resource " + name):
                 grown, allowed = growth(name, series)
-                require(grown <= allowed or name == "memory" and is_sanitized(),
-                        "that of the %s has grown by %d, and may by %d", server, grown, allowed)
+                require(grown <= allowed, "that of the %s has grown by %d, and may by %d", server,
+                        grown, allowed)
                 self.tally.count("resource " + name)

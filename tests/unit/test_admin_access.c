@@ -1,5 +1,6 @@
 /* Who may do what at the admin port: root, other users of the machine, and who has the token. */
 #include "tests/unit/admin_fixture.h"
+#include "tests/unit/skip.h"
 
 #include "server/admin/peer_user.h"
 
@@ -14,8 +15,6 @@ static const char *const for_operators[] = {
 
 START_TEST(another_user_of_this_machine_sees_health_only)
 {
-	if (geteuid() != 0)
-		return; /* nobody else can play another user */
 	opener_of_sockets = STRANGER;
 	ck_assert_int_eq(ask("GET /healthz", NULL), 200);
 	ck_assert_int_eq(ask("GET /readyz", NULL), 200);
@@ -50,8 +49,6 @@ START_TEST(who_has_the_token_may_do_everything)
 {
 	struct stat st;
 
-	if (geteuid() != 0)
-		return;
 	opener_of_sockets = STRANGER;
 	ck_assert_int_eq(ask_with("GET /accounts", "Authorization: Bearer \r\n", NULL), 401);
 	ck_assert_int_eq(admin_make_token(token_file), OK);
@@ -218,8 +215,6 @@ START_TEST(the_kernel_knows_who_calls)
 	int server, client;
 	uid_t user;
 
-	if (geteuid() != 0)
-		return;
 	for (int i = 0; i < 4; i++) {
 		connect_two(families[i / 2], &server, &client);
 		user = 0;
@@ -243,18 +238,19 @@ int main(void)
 {
 	Suite *suite = suite_create("admin_access");
 	TCase *t = tcase_create("admin");
+	bool is_root = geteuid() == 0; /* Only root can play another user. */
 
 	log_set_level(LOG_LEVEL_ERROR);
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, setup, teardown);
-	tcase_add_test(t, another_user_of_this_machine_sees_health_only);
-	tcase_add_test(t, who_has_the_token_may_do_everything);
+	add_test_if(is_root, "needs root", t, another_user_of_this_machine_sees_health_only);
+	add_test_if(is_root, "needs root", t, who_has_the_token_may_do_everything);
 	tcase_add_test(t, a_token_stays_over_restarts);
 	tcase_add_test(t, a_page_of_somebody_else_gets_nowhere);
 	tcase_add_test(t, a_socket_of_its_own_needs_no_more);
 	tcase_add_test(t, what_a_killed_server_left_behind_is_replaced);
 	tcase_add_test(t, a_port_may_have_open_pages_only);
-	tcase_add_test(t, the_kernel_knows_who_calls);
+	add_test_if(is_root, "needs root", t, the_kernel_knows_who_calls);
 	suite_add_tcase(suite, t);
 	SRunner *r = srunner_create(suite);
 	srunner_run_all(r, CK_NORMAL);

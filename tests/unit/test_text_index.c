@@ -2,6 +2,7 @@
  * whatever happens to the store in between. */
 #include "tests/unit/mail_util.h"
 #include "tests/unit/random.h"
+#include "tests/unit/skip.h"
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/index/text_index.h"
@@ -748,10 +749,8 @@ int main(void)
 	tcase_add_test(t, copies_share_their_words);
 	tcase_add_test(t, an_old_format_begins_anew);
 	/* old_rows were made with GLib 2.74. With other Unicode tables, an index is rebuilt. */
-	if (glib_minor_version == 74)
-		tcase_add_test(t, the_old_index_serves_until_the_new_one_is_ready);
-	else
-		puts("skipped, as it needs GLib 2.74: the old index serves until the new one");
+	add_test_if(glib_minor_version == 74, "needs GLib 2.74", t,
+		    the_old_index_serves_until_the_new_one_is_ready);
 	tcase_add_test(t, damage_is_mended);
 	tcase_add_test(t, combining_marks_make_no_oversized_token);
 	tcase_add_test(t, a_writer_may_be_given_up);
