@@ -12,6 +12,7 @@ def test_memory(): os.environ.get("PLAIN") or pytest.skip("a sanitizer")
 """
 A = 'stage("a", Pytest("tests/a"))'
 B = 'stage("b", Pytest("tests/a"), LONG, env={"PLAIN": "1"})'
+WHOLE = 'stage("a", Pytest("tests/a"), env={"PLAIN": "1"})'
 MEMORY = "tests/a/test_a.py::test_memory"
 
 
@@ -39,11 +40,11 @@ def test_a_pass_in_another_piece_counts_while_that_piece_is_valid(checkout):
 
 
 def test_a_test_that_is_newer_than_the_results(checkout):
-    checkout.table(B)
+    checkout.table(WHOLE)
     assert checkout.run("long") == 0
     checkout.write("tests/a/test_a.py", TESTS + "def test_new(): pass")
     checkout.write("tests/c/test_c.py", "def test_other(): pass")
-    assert checkout.fails("::test_new (b)", "long", "--table")
+    assert checkout.fails("::test_new (a)", "long", "--table")
     assert "tests/c/test_c.py: no row" in checkout.output
     assert checkout.fails("4 passed, 1 failed", "long", "--continue")
     checkout.write("tests/c/test_c.py", "import nothing")
@@ -61,8 +62,8 @@ def test_system():
 def test_a_test_that_is_skipped_inside_another_system(checkout):
     checkout.write("tests/c/test_c.py", INNER % ("x", MEMORY))
     checkout.write("tests/d/test_d.py", INNER % (MEMORY, "x"))
-    checkout.table(B + ', stage("c", Pytest("tests/c")), stage("d", Pytest("tests/d"))')
-    assert checkout.fails("passed nowhere: inside new: " + MEMORY, "long", "--only", "b,c")
+    checkout.table(WHOLE + ', stage("c", Pytest("tests/c")), stage("d", Pytest("tests/d"))')
+    assert checkout.fails("passed nowhere: inside new: " + MEMORY, "long", "--only", "a,c")
     assert "1 skipped: no mkfs" in checkout.output
     assert checkout.run("long", "--continue") == 0
 

@@ -153,8 +153,8 @@ STAGES = (
               shares=8, needs=ETCD, also_builds=DEBUG_TOO)),
     Stage("variants", "The other tests with the mark `ci`",
           Row(SHORT, Pytest("tests/cluster tests/damage tests/etcd tests/verify " +
-                         files("clients", "restic postfix"), 3, by_file=True, only="ci"), "debug",
-              needs=ETCD)),
+                            files("clients", "restic postfix"), 3, by_file=True, only="ci"),
+              "debug", needs=ETCD)),
     Stage("matrix", "Every operator action, interrupted by every kind of failure",
           Row(LONG, Pytest(files("cluster", "matrix")), "release", shares=4, needs=ETCD)),
     Stage("chaos", "A cluster under random faults, with the consistency checker",
