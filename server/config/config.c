@@ -1,8 +1,8 @@
 /* config.c: libyaml's events against the table of options.
  *
- * One reader goes over the events once, holding the path of keys it is below. It reads the example
- * first, so that every option has the default that the example shows, and then the file. libcyaml
- * is not used, because it reported wrong line numbers.
+ * One reader goes over the events once, holding the path of keys it is below. Every option first
+ * gets the default that the example shows, and then the file is read. libcyaml is not used, because
+ * it reported wrong line numbers.
  *
  *   CF1  a mistake costs one line and skips the value it is in; reading goes on, so that many
  *        mistakes are told at once. What libyaml can not parse ends it. */
@@ -535,22 +535,35 @@ static void set_hostname(struct config *c)
 	c->hostname = arena_strdup(&c->arena, span_str(name));
 }
 
-/* What the example only mentions. */
-static void set_apart(struct config *c)
+/* `text` is the value as the example prints it. Only a list in brackets needs the YAML parser. */
+static void set_default(struct config_reader *r, const struct option *o, struct span text)
 {
-	for (size_t i = 0; i < option_count(); i++) {
-		const struct option *o = option_row(i);
-		struct buf why = { 0 };
-		struct span preset;
+	bool is_quoted = text.at[0] == '"';
+	struct buf why = { 0 };
 
-		if (!o->apart || o->preset == NULL)
-			continue;
-		preset = span_str(o->preset);
-		if (preset.at[0] == '"')
-			preset = span_of(preset.at + 1, preset.bytes - 2);
-		int rc = option_take(o, preset, true, c, &why);
-		assert(rc == OK);
-		buf_free(&why);
+	if (text.at[0] == '[') {
+		read_yaml(r, text, o);
+		assert(r->error_count == 0);
+		return;
+	}
+	if (is_quoted)
+		text = span_of(text.at + 1, text.bytes - 2);
+	int rc = option_take(o, text, !is_quoted, r->c, &why);
+
+	assert(rc == OK);
+	buf_free(&why);
+}
+
+/* A required option gets its example, so that the other checks can run if it is missing. */
+static void set_defaults(struct config_reader *r)
+{
+	for (size_t i = 0, count = option_count(); i < count; i++) {
+		const struct option *o = option_row(i);
+
+		if (o->preset != NULL)
+			set_default(r, o, span_str(o->preset));
+		else if (o->required && !o->apart)
+			set_default(r, o, span_str(o->example));
 	}
 }
 
@@ -573,18 +586,13 @@ static int read_sources(struct span text, const char *name, bool with_environmen
 			struct config *ret, struct buf *errors)
 {
 	struct config *c = mem_zalloc(1, sizeof(*c));
-	struct buf example = { 0 };
 	struct config_reader r = { .errors = errors };
 
 	static_assert(OPTIONS_MAX >= 96, "each option has a place");
 	assert(option_count() <= OPTIONS_MAX);
 	arena_init(&c->arena);
 	r.c = c;
-	set_apart(c);
-	config_print_example(&example);
-	read_text(&r, buf_span(&example), "example");
-	assert(r.error_count == 0); /* the example is a valid configuration */
-	buf_free(&example);
+	set_defaults(&r);
 	const char *flaw = text_strip(&text);
 	if (flaw != NULL) {
 		r.name = name;

@@ -25,17 +25,22 @@ const struct option *option_row(size_t index)
 {
 	size_t t = 0;
 
-	assert(index < option_count());
-	while (index >= tables[t]->count)
+	while (index >= tables[t]->count) {
 		index -= tables[t++]->count;
+		assert(tables[t] != NULL);
+	}
 	return &tables[t]->rows[index];
 }
 
 size_t option_index(const struct option *o)
 {
-	size_t index = 0;
+	size_t before = 0;
 
-	while (option_row(index) != o)
-		index++;
-	return index;
+	for (size_t t = 0;; before += tables[t++]->count) {
+		assert(tables[t] != NULL);
+		size_t row = ((uintptr_t)o - (uintptr_t)tables[t]->rows) / sizeof(*o);
+
+		if (row < tables[t]->count)
+			return before + row;
+	}
 }

@@ -17,7 +17,7 @@ const struct option *option_find(const char *path)
 {
 	if (is_same_path("sieve.relay", path)) /* as protocol 5 called it */
 		path = "sending.relay";
-	for (size_t i = 0; i < option_count(); i++)
+	for (size_t i = 0, count = option_count(); i < count; i++)
 		if (is_same_path(option_row(i)->path, path))
 			return option_row(i);
 	return NULL;
@@ -35,7 +35,7 @@ static const char *below(const char *path, const char *group)
 
 bool option_is_group(const char *path)
 {
-	for (size_t i = 0; i < option_count(); i++)
+	for (size_t i = 0, count = option_count(); i < count; i++)
 		if (path[0] != '\0' && below(option_row(i)->path, path) != NULL)
 			return true;
 	return false;
@@ -45,7 +45,7 @@ void option_put_keys(const char *group, struct buf *out)
 {
 	struct span last = { 0 };
 
-	for (size_t i = 0; i < option_count(); i++) {
+	for (size_t i = 0, count = option_count(); i < count; i++) {
 		const char *key = below(option_row(i)->path, group);
 		if (key == NULL)
 			continue;
