@@ -24,8 +24,8 @@ struct fair_share {
 struct fair_pool {
 	struct fair_limits limits;
 	struct fair_share root, lanes[FAIR_LANES];
-	GHashTable *shares; /* the set of groups and clients */
-	struct counter *refusals;
+	GHashTable *shares;               /* the set of groups and clients */
+	struct counter *_Atomic refusals; /* fair_measure() sets it without the owner's lock */
 };
 
 /* ---- the tree ---- */

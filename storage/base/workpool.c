@@ -168,11 +168,10 @@ void workpool_share_threads(struct workpool *p, const struct fair_limits *thread
 	pthread_mutex_unlock(&p->lock);
 }
 
+/* This must not hold the pool's lock: gauges take it under the lock of the metrics. */
 void workpool_measure(struct workpool *p, struct metrics *m)
 {
-	pthread_mutex_lock(&p->lock);
 	fair_measure(p->jobs, m, p->name);
-	pthread_mutex_unlock(&p->lock);
 }
 
 static void workpool_end(struct workpool *p)
