@@ -13,10 +13,12 @@ struct object_stores {
 	struct metrics *metrics;
 	_Atomic bool stopping, exist;
 
+	pthread_mutex_t known_lock; /* is taken before the lock of the metrics and before `lock` */
+	GPtrArray *known;           /* owns every store that was ever configured */
+
 	pthread_mutex_t lock; /* guards the rest */
 	struct cold_settings settings;
 	struct object_store *configured[OBJECT_STORES_MAX];
-	GPtrArray *known; /* owns every store that was ever configured */
 };
 
 struct object_stores *object_stores_new(struct metrics *metrics)
@@ -25,10 +27,13 @@ struct object_stores *object_stores_new(struct metrics *metrics)
 
 	all->metrics = metrics;
 	all->known = g_ptr_array_new();
+	pthread_mutex_init(&all->known_lock, NULL);
 	pthread_mutex_init(&all->lock, NULL);
 	return all;
 }
 
+/* The caller must not hold `lock`: a new store registers metrics, and their collectors take `lock`
+ * under the lock of the metrics. */
 static struct object_store *find_or_add(struct object_stores *all, const char *name)
 {
 	for (unsigned i = 0; i < all->known->len; i++)
@@ -43,12 +48,17 @@ static struct object_store *find_or_add(struct object_stores *all, const char *n
 void object_stores_configure(struct object_stores *all, const struct cold_settings *settings,
 			     const struct object_store_setup *stores)
 {
+	struct object_store *named[OBJECT_STORES_MAX];
+
 	assert(settings->store_count <= OBJECT_STORES_MAX);
+	pthread_mutex_lock(&all->known_lock);
+	for (unsigned i = 0; i < settings->store_count; i++)
+		named[i] = find_or_add(all, stores[i].name);
 	pthread_mutex_lock(&all->lock);
 	all->settings = *settings;
 	all->exist = settings->store_count > 0;
 	for (unsigned i = 0; i < settings->store_count; i++)
-		all->configured[i] = find_or_add(all, stores[i].name);
+		all->configured[i] = named[i];
 	for (unsigned k = 0; k < all->known->len; k++) {
 		const struct object_store_setup *setup = NULL;
 
@@ -58,6 +68,7 @@ void object_stores_configure(struct object_stores *all, const struct cold_settin
 		object_store_configure(all->known->pdata[k], settings, setup);
 	}
 	pthread_mutex_unlock(&all->lock);
+	pthread_mutex_unlock(&all->known_lock);
 }
 
 void object_stores_stop(struct object_stores *all)
@@ -75,6 +86,7 @@ void object_stores_free(struct object_stores **all)
 	for (unsigned i = 0; i < set->known->len; i++)
 		object_store_free(set->known->pdata[i]);
 	g_ptr_array_unref(set->known);
+	pthread_mutex_destroy(&set->known_lock);
 	pthread_mutex_destroy(&set->lock);
 	free(set);
 	*all = NULL;
