@@ -59,7 +59,7 @@ def test_a_copy_is_destroyed_as_well(programs, c):
 
 def test_a_hidden_mail_is_not_changed(programs, c):
     """What /set has changed was there in its oldState."""
-    mail = programs[0]
+    mail, changed = programs[0], []
 
     def hide(uid, _):
         c.okay("NOOP")
@@ -70,7 +70,10 @@ def test_a_hidden_mail_is_not_changed(programs, c):
         if r["updated"]:
             changes = mail.call("Email/changes", sinceState=r["oldState"])
             assert id in changes["updated"] + changes["destroyed"]
+            changed.append(id)
     race(c, hide, mark)
+    if not changed:
+        pytest.skip("cannot judge: every message was hidden before Email/set arrived")
 
 
 def test_one_of_two_sets_of_keywords_remains(programs, c):

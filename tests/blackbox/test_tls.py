@@ -79,7 +79,7 @@ def test_nothing_pipelined_before_starttls_survives_it(connect):
         raise AssertionError("clear bytes after the answer: %r" % c.buf)
     try:
         c.sock = imapc.insecure_tls().wrap_socket(c.sock, server_hostname="localhost")
-    except (ssl.SSLError, OSError):
+    except (ssl.SSLError, ConnectionError):
         return
     assert c.okay("NOOP").untagged == []
 
@@ -91,7 +91,7 @@ def test_a_half_command_before_starttls_does_not_survive(connect):
     try:
         r = c.wait("s1")
         c.sock = imapc.insecure_tls().wrap_socket(c.sock, server_hostname="localhost")
-    except (imapc.Closed, ssl.SSLError, OSError):
+    except (imapc.Closed, ssl.SSLError, ConnectionError):
         return
     assert r.ok
     assert c.wait(c.send("NOOP")).ok

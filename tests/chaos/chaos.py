@@ -146,8 +146,10 @@ def play_cells(options):
                                         [n for n in options.only.split(",") if n], say)
     for f in failed:
         say("failed: " + f)
+    if not passed and not failed:
+        say("cannot judge: no failure has hit its action")
     print("%d passed, %d failed" % (passed, len(failed)))
-    return 1 if failed else 0
+    return 1 if failed or not passed else 0
 
 
 def main():

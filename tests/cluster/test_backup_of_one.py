@@ -21,6 +21,7 @@ from tidemark.backup.positions import HEADER_BYTES, SLOT
 from tidemark.backup.vault import Vault
 
 MESSAGES = 5
+COMPARISONS, ROUNDS_MAX = 3, 20
 
 
 def test_a_follower_copies_what_was_just_acknowledged(cluster):
@@ -41,13 +42,17 @@ def test_a_follower_copies_what_was_just_acknowledged(cluster):
     a = cluster.account()
     partition = cluster.admin(1).checked("GET", "/cluster/owner/" + a.name)["partition"]
     c, compared = cluster.connect(a.owner, a), 0
-    while compared < 3:
+    for _ in range(ROUNDS_MAX):
         in_version, before = version(), max(map(copied_seq, cluster.ids()))
         c.okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
         after = copied_seq(cluster.others(a.owner)[0])
         if version() == in_version:  # Otherwise a stall may have removed the follower.
             assert after > before
             compared += 1
+        if compared == COMPARISONS:
+            break
+    else:
+        pytest.skip("cannot judge: the configuration was stable in only %d rounds" % compared)
 
 
 @pytest.mark.slow

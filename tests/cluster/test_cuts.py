@@ -13,6 +13,7 @@ from repairs import STOPPED, fill_state, spoil_state, start_as_leader
 
 PAUSE_LIMIT = 5.0  # seconds, where nothing should be noticed; on a busy machine
 READY_LIMIT = 15.0  # without waiting for anybody to hand over to it
+ROUNDS, ROUNDS_LIMIT = 20, 60.0  # undisturbed rounds of probes, and the seconds to collect them
 
 
 @pytest.fixture(scope="module")
@@ -127,14 +128,34 @@ def wait_welcome(cluster, node, wanted, limit):
         time.sleep(0.1)
 
 
+def late_beats(cluster, nodes):
+    return [cluster.admin(n).metrics()["tidemark_heartbeat_late_total"] for n in nodes]
+
+
+def count_welcome_rounds(cluster, nodes, late):
+    """Asserts that the only two nodes of a majority stay welcome, and returns in how many rounds.
+    If one stalls, neither reaches a majority, so a late heartbeat suspends the check for
+    PAUSE_LIMIT. `late` is an earlier result of late_beats()."""
+    rounds, resumes = 0, time.monotonic()
+    end = resumes + ROUNDS_LIMIT
+    while rounds < ROUNDS and (began := time.monotonic()) < end:
+        unwelcome = [n for n in nodes if not is_welcome(cluster, n)]
+        earlier, late = late, late_beats(cluster, nodes)
+        if late != earlier:
+            resumes = time.monotonic() + PAUSE_LIMIT
+        elif began >= resumes:
+            assert not unwelcome
+            rounds += 1
+        time.sleep(0.1)
+    return rounds
+
+
 @pytest.mark.parametrize("way", ["both", *(pytest.param(w, marks=pytest.mark.slow)
                                           for w in ("it is not heard", "it does not hear"))])
 def test_a_node_that_is_cut_off_gets_no_clients(wide, way):
     """They would wait for half a minute there. The others are still welcome to them."""
-    def late_beats():
-        return [wide.admin(n).metrics()["tidemark_heartbeat_late_total"] for n in others]
     lonely, *others = wide.ids()
-    late = late_beats()
+    late = late_beats(wide, others)
     assert all(is_welcome(wide, n) for n in wide.ids())
     one, rest = places(wide, lonely)
     if way == "it does not hear":
@@ -143,12 +164,12 @@ def test_a_node_that_is_cut_off_gets_no_clients(wide, way):
         wide.net.cut(one, rest + ["etcd1"], both=way == "both")
     wait_welcome(wide, lonely, False, PAUSE_LIMIT)
     assert b"cut off" in wide.admin(lonely).request("GET", "/serving")[1]
-    for _ in range(20):  # If one of the others stalls, neither reaches a majority.
-        assert all(is_welcome(wide, n) for n in others) or late_beats() != late
-        time.sleep(0.1)
+    rounds = count_welcome_rounds(wide, others, late)
     wide.net.mend()
     wait_welcome(wide, lonely, True, READY_LIMIT)
     wide.wait_healthy()
+    if rounds < ROUNDS:
+        pytest.skip("cannot judge: late heartbeats left %d of %d rounds" % (rounds, ROUNDS))
 
 
 def leader_of_most(cluster):
@@ -161,7 +182,7 @@ def leader_of_most(cluster):
         for n in cluster.others(most):
             cluster.ops("stop", "--node", n)
             cluster.start(n)
-    return pytest.skip("the partitions were spread too quickly")
+    return pytest.skip("cannot judge: the partitions were spread too quickly")
 
 
 @pytest.mark.slow

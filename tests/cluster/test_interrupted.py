@@ -65,6 +65,7 @@ class Machine:
                            stderr=subprocess.STDOUT, timeout=60)
         self.said = r.stdout
         assert fails is None or r.returncode in ((1,) if fails else (0, -signal.SIGKILL)), r.stdout
+        assert cut != 1 or r.returncode != 0, "not even the first step was interrupted"
         return r.returncode != 0
 
 

@@ -79,4 +79,4 @@ def test_it_serves_again(played, action, failure, seed):
     try:
         played.play(action, failure, seed)
     except matrix.NotDone as e:
-        pytest.skip("not done: %s" % e)
+        pytest.skip("cannot judge: %s" % e)

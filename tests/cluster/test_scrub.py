@@ -17,6 +17,9 @@ from repairs import assert_repaired, reports, stored
 
 pytestmark = pytest.mark.ci
 
+BALANCER_CHANGES = 8    # of configurations, while the balancer still moves leaders
+CHANGES_PER_STALL = 16  # A node that stalls leaves and rejoins each partition.
+
 
 def versions(cluster):
     return [p["version"] for p in cluster.status()["partitions"]]
@@ -43,8 +46,8 @@ def test_each_node_has_other_damaged_messages(make_cluster):
     assert lmtp.deliver([account.name], b"Subject: new\r\n\r\ntext\r\n")[1][0].code == 250
     wait_until(lambda: any(r["repaired"] >= 2 for r in reports(cluster)))  # without a scrub
     scrub(cluster.admin(1), "--now")
-    # No storm. The balancer may still move a leader, and a node that stalls leaves and rejoins.
-    assert sum(versions(cluster)) <= before + 8 + 16 * (stalls(cluster) - stalled)
+    changes, stalled = sum(versions(cluster)) - before, stalls(cluster) - stalled
+    assert changes <= BALANCER_CHANGES + CHANGES_PER_STALL * stalled  # no storm
     assert_repaired(cluster, [])
     # A write may have renewed the damaged page of the log. A rebuild that precedes the scrub of
     # bulk/ may have replaced the damaged chunk, except on the node whose read has found it.
@@ -56,6 +59,9 @@ def test_each_node_has_other_damaged_messages(make_cluster):
                    for line in cluster.log(n).splitlines()
                    if "rebuilding the message store" in line or "store rebuilt" in line)
     assert [begins for _, begins in times] == [True, False] * 3  # one node at a time
+    if changes > BALANCER_CHANGES:
+        pytest.skip("cannot judge: %d stalls may have caused the %d configuration changes"
+                    % (stalled, changes))
 
 
 @pytest.mark.slow
