@@ -193,6 +193,16 @@ function(room dir)
 		pthread m)
 endfunction()
 room(storage/base)
+if(TIDEMARK_SANITIZE_THREAD)
+	target_sources(tm_storage_base PRIVATE tests/lib/tsan_glib.c)
+	foreach(name async_queue_push async_queue_push_front async_queue_timeout_pop
+			async_queue_try_pop atomic_rc_box_release atomic_rc_box_release_full
+			thread_pool_new thread_pool_push thread_pool_free)
+		target_link_options(tm_storage_base INTERFACE -Wl,--wrap=g_${name})
+	endforeach()
+	set_source_files_properties(tests/lib/tsan_glib.c PROPERTIES
+		COMPILE_OPTIONS "-Wno-missing-prototypes;-Wno-missing-declarations")
+endif()
 room(storage/mail)
 # Names of characters in HTML, which Python knows.
 find_program(PYTHON3 python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
