@@ -512,7 +512,8 @@ endforeach()
 # Without a fuzzer its targets are unit tests (tests/fuzz/replay.c).
 file(GLOB FUZZ CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/fuzz/fuzz_*.c)
 set(LIBS_fuzz_admin tm_play -Wl,--wrap=workpool_open -Wl,--wrap=sieve_extensions
-	-Wl,--wrap=domain_keys_find)
+	-Wl,--wrap=domain_keys_find -Wl,--wrap=throttle_create -Wl,--wrap=known_passwords_new
+	-Wl,--wrap=failure_log_open -Wl,--wrap=failure_log_close)
 set(SOURCES_fuzz_files tests/sim/lib/sim_disk.c server/main/installation.c
 	server/main/stores_file.c server/main/verify_copy.c)
 set(SOURCES_fuzz_peers tests/sim/lib/sim_disk.c)

@@ -22,6 +22,9 @@
 #include "server/admin/exchange.h"
 #include "server/admin/routes/api.h"
 #include "server/admin/routes/saved_settings.h"
+#include "server/auth/failure_log.h"
+#include "server/auth/known_passwords.h"
+#include "server/auth/throttle.h"
 #include "server/config/config.h"
 #include "server/console/console.h"
 #include "server/console/console_routes.h"
@@ -42,6 +45,7 @@
 #include <assert.h>
 
 enum { REQUESTS_MAX = 24, POOLS_MAX = 8, ANSWER_MAX_SECONDS = 120, START_DATE = 1800000000 };
+enum { LOGINS_MAX = 4 * REQUESTS_MAX };
 
 const unsigned replay_inputs = 1600;
 
@@ -77,6 +81,36 @@ int __wrap_workpool_open(const char *name, unsigned threads, size_t jobs, struct
 	if (site.collects_pools)
 		site.pools[site.pool_count++] = *ret;
 	return rc;
+}
+
+struct throttle *__real_throttle_create(uint64_t first_ms, uint64_t max_ms, size_t known_pairs);
+struct known_passwords *__real_known_passwords_new(size_t capacity);
+int __real_failure_log_open(struct failure_log **ret);
+
+/* The next two tables normally take megabytes, which are slow to allocate under ASan. */
+struct throttle *__wrap_throttle_create(uint64_t first_ms, uint64_t max_ms, size_t known_pairs)
+{
+	return __real_throttle_create(first_ms, max_ms, MIN(known_pairs, LOGINS_MAX));
+}
+
+struct known_passwords *__wrap_known_passwords_new(size_t capacity)
+{
+	return __real_known_passwords_new(MIN(capacity, LOGINS_MAX));
+}
+
+/* All inputs share one log of failed logins, which has a thread and affects no response. */
+int __wrap_failure_log_open(struct failure_log **ret)
+{
+	static struct failure_log *shared;
+	int rc = shared == NULL ? __real_failure_log_open(&shared) : OK;
+
+	*ret = shared;
+	return rc;
+}
+
+void __wrap_failure_log_close(struct failure_log **l)
+{
+	*l = NULL;
 }
 
 /* Forwarding needs Sieve, but its routes run no script. */
@@ -510,16 +544,51 @@ static void check_redaction(void)
 	assert(is_checked);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+static void check_lists(void)
 {
 	static const char *const lists[] = { "GET /accounts", "GET /aliases", "GET /domains",
 					     "GET /tokens", "GET /audit" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
+		int status = send_line(span_str(lists[i]), span_str(""));
+
+		assert(status == HTTP_OK);
+	}
+}
+
+/* ---- the fuzzer's options ---- */
+
+/* The quarantine still holds all that an input frees. The default of 256 MB defeats the caches. */
+const char *__asan_default_options(void)
+{
+	return "quarantine_size_mb=16";
+}
+
+/* libFuzzer's default schedule searches its list of rare features for each feature of an input.
+ * An input has tens of thousands here, so that takes longer than the requests do. */
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+	static char option[] = "-entropic=0", **arguments;
+
+	arguments = g_new0(char *, (size_t)*argc + 2);
+	arguments[0] = (*argv)[0];
+	arguments[1] = option;
+	memcpy(arguments + 2, *argv + 1, (size_t)(*argc - 1) * sizeof(*arguments));
+	*argv = arguments;
+	++*argc;
+	return 0;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
 	struct span rest = span_of(data, bytes);
 	struct buf fields = { 0 };
 
 	if (operator_api.count == 0)
 		prepare_once();
 	open_site();
+	unsigned ops_before = fake_ops_done();
+
 	for (unsigned i = 0; i < REQUESTS_MAX && rest.bytes > 0; i++) {
 		struct span line = take_input_line(&rest);
 
@@ -540,11 +609,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 			buf_reset(&fields);
 		}
 	}
-	check_redaction();
-	for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
-		int status = send_line(span_str(lists[i]), span_str(""));
-
-		assert(status == HTTP_OK);
+	if (fake_ops_done() != ops_before) { /* Otherwise the node stores what it always does. */
+		check_redaction();
+		check_lists();
 	}
 	buf_free(&fields);
 	close_site();
