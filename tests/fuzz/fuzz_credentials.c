@@ -44,17 +44,37 @@ static bool check_upload(const char *certificates, const char *key)
 	return is_accepted;
 }
 
+/* OpenSSL takes long to encode a key, so all certificates share one, and differ only in names. */
+static struct {
+	EVP_PKEY *key;
+	BIO *key_pem;
+	X509 *leaf;
+} issuer;
+
+static void prepare_issuer(void)
+{
+	issuer.key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+	issuer.key_pem = BIO_new(BIO_s_mem());
+	issuer.leaf = X509_new();
+	(void)X509_gmtime_adj(X509_getm_notBefore(issuer.leaf), 0);
+	(void)X509_time_adj_ex(X509_getm_notAfter(issuer.leaf), 30, 0, NULL);
+	bool is_prepared = X509_set_version(issuer.leaf, X509_VERSION_3) == 1 &&
+			   X509_set_pubkey(issuer.leaf, issuer.key) == 1 &&
+			   PEM_write_bio_PrivateKey(issuer.key_pem, issuer.key, NULL, NULL, 0, NULL,
+						    NULL) == 1;
+
+	assert(is_prepared);
+}
+
 /* Returns a key and its certificate in PEM, for g_free(). Each line of `names` is a host name. */
 static char *issue(struct span names)
 {
-	static EVP_PKEY *key;
 	GENERAL_NAMES *entries = GENERAL_NAMES_new();
-	X509 *leaf = X509_new();
 	BIO *out = BIO_new(BIO_s_mem());
 	char *text = NULL;
 
-	if (key == NULL)
-		key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+	if (issuer.key == NULL)
+		prepare_issuer();
 	while (names.bytes > 0) {
 		struct span name = take_input_line(&names);
 		GENERAL_NAME *entry = GENERAL_NAME_new();
@@ -64,21 +84,17 @@ static char *issue(struct span names)
 		GENERAL_NAME_set0_value(entry, GEN_DNS, value);
 		(void)sk_GENERAL_NAME_push(entries, entry);
 	}
-	(void)X509_gmtime_adj(X509_getm_notBefore(leaf), 0);
-	(void)X509_gmtime_adj(X509_getm_notAfter(leaf), 3600);
-	bool is_issued = X509_set_version(leaf, X509_VERSION_3) == 1 &&
-			 X509_set_pubkey(leaf, key) == 1 &&
-			 X509_add1_ext_i2d(leaf, NID_subject_alt_name, entries, 0, 0) == 1 &&
-			 X509_sign(leaf, key, EVP_sha256()) > 0 &&
-			 PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1 &&
-			 PEM_write_bio_X509(out, leaf) == 1;
+	long bytes = BIO_get_mem_data(issuer.key_pem, &text);
+	bool is_issued = BIO_write(out, text, (int)bytes) == bytes &&
+			 X509_add1_ext_i2d(issuer.leaf, NID_subject_alt_name, entries, 0,
+					   X509V3_ADD_REPLACE) == 1 &&
+			 X509_sign(issuer.leaf, issuer.key, EVP_sha256()) > 0 &&
+			 PEM_write_bio_X509(out, issuer.leaf) == 1;
 
 	assert(is_issued);
-	long bytes = BIO_get_mem_data(out, &text);
-
+	bytes = BIO_get_mem_data(out, &text);
 	text = g_strndup(text, (size_t)bytes);
 	(void)BIO_free(out);
-	X509_free(leaf);
 	GENERAL_NAMES_free(entries);
 	return text;
 }
@@ -95,17 +111,18 @@ static void check_host_names(struct span names)
 /* The first two bytes are the offset at which the others overwrite or extend a valid upload. */
 static void check_edited_pem(struct span edit)
 {
+	static char *valid;
+
 	if (edit.bytes < 2)
 		return;
-	GString *pem = g_string_new(NULL);
-	char *valid = issue(span_str("mail.example.org"));
+	if (valid == NULL)
+		valid = issue(span_str("mail.example.org"));
+	GString *pem = g_string_new(valid);
 
-	g_string_assign(pem, valid);
 	g_string_overwrite_len(pem, MIN(be16_get((const uint8_t *)edit.at), pem->len), edit.at + 2,
 			       (gssize)edit.bytes - 2);
 	(void)check_upload(pem->str, pem->str);
 	(void)g_string_free(pem, TRUE);
-	g_free(valid);
 }
 
 /* ---- DKIM keys ---- */
@@ -197,6 +214,13 @@ static void check_standby_token(struct span input)
 	standby_link_close(&link);
 	buf_free(&again);
 	g_free(token);
+}
+
+/* OpenSSL allocates thousands of small blocks for each key. A shorter quarantine still holds all
+ * that an input frees, and keeps them in the caches. */
+const char *__asan_default_options(void)
+{
+	return "quarantine_size_mb=16";
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
