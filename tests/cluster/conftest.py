@@ -1,4 +1,5 @@
 """The fixtures of the tests of real clusters."""
+import contextlib
 import http.server
 import json
 import os
@@ -36,11 +37,14 @@ def one_cluster():
 @pytest.fixture
 def cluster(one_cluster, request):
     """The shared one, whole at the beginning of each test; what was broken is repaired."""
+    earlier = one_cluster.tsan_reports()
     one_cluster.heal()
     yield one_cluster
     one_cluster.close_clients()
     if request.node.rep_call_failed:
         print(one_cluster.log_tails(30))
+    if reports := [r for r in one_cluster.tsan_reports() if r not in earlier]:
+        pytest.fail("\n\n".join(reports))
 
 
 @pytest.hookimpl(tryfirst=True, hookwrapper=True)
@@ -60,10 +64,11 @@ def make_cluster(request):
         return made[-1]
     yield make
     complaints = [x for c in made for x in c.complaints()]
-    for c in made:
-        if getattr(request.node, "rep_call_failed", False):
-            print(c.log_tails(100))
-        c.end()
+    with contextlib.ExitStack() as ends:
+        for c in made:
+            ends.callback(c.end)
+            if getattr(request.node, "rep_call_failed", False):
+                print(c.log_tails(100))
     assert not complaints, complaints[:10]
 
 

@@ -6,6 +6,7 @@ Environment: TIDEMARKD (the binary), TIDEMARK_ARGS and TIDEMARK_LOOPS (as for te
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -28,6 +29,8 @@ NODES_EVER = 11      # the highest id, unless a test passes another
 LOOPS = 4            # of each node; with fewer, each lane between nodes has only one channel
 OPS_LIMIT = 240.0    # seconds; one call of ops/cluster
 SETTLE_LIMIT = 60.0  # until everything is whole again
+# A report of TSan ends with a summary, unless the process was killed while it wrote the report.
+TSAN_REPORT = re.compile(r"ThreadSanitizer.*?(?:^SUMMARY: [^\n]*|\Z)", re.M | re.S)
 
 
 def started(pid):
@@ -422,10 +425,17 @@ class Cluster:
                     if "Sanitizer" in x or "runtime error" in x or "Assertion" in x]
         return out
 
+    def tsan_reports(self):
+        """Returns the reports of all runs of all nodes, with their stacks."""
+        return ["node %d: %s" % (n, report) for n in range(1, self.last_node + 1)
+                for report in TSAN_REPORT.findall(self.log(n))]
+
     def end(self, keep=False):
-        """Everything that it started is killed, each by its pid."""
+        """Everything that it started is killed, each by its pid. Fails if TSan has reported
+        anything: such a node keeps running, so no other check of a test would notice."""
         self.close_clients()
         end_processes(self.dir)
+        reports = self.tsan_reports()
         for disk in self.disks.values():
             disk.end()
         if self.net:
@@ -434,3 +444,4 @@ class Cluster:
             os.remove(os.path.join(self.dir, "owner"))
         if not keep:
             shutil.rmtree(self.dir, ignore_errors=True)
+        assert not reports, "\n\n".join(reports)

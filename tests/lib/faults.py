@@ -19,7 +19,8 @@ REPAIR_LIMIT = 120.0     # seconds without another fault until all known damage 
 RESTART_LIMIT = 120.0    # seconds for each node, on a busy machine
 DELAY = (0.05, 0.5)      # seconds; jitter comes on top
 # What no fault justifies in a log.
-CRASH = re.compile(r"ERROR: \w+Sanitizer|runtime error:|Assertion .* failed|assertion failed")
+CRASH = re.compile(r"ERROR: \w+Sanitizer|ThreadSanitizer|runtime error:|Assertion .* failed"
+                   r"|assertion failed")
 
 
 class Faults:

@@ -11,6 +11,7 @@ def check(data):
     """Runs ops/check, and returns its JSON with its findings under "text"."""
     done = subprocess.run([os.path.join(ROOT, "ops", "check"), "--data", data], text=True,
                           capture_output=True, env=dict(os.environ, TIDEMARKD=binary()))
+    assert "ThreadSanitizer" not in done.stderr, done.stderr
     report = json.loads(done.stdout or '{"consistent": false, "partitions": []}')
     return {**report, "text": done.stderr}
 

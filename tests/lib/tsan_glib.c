@@ -1,8 +1,8 @@
 /* tsan_glib.c: tells TSan how GLib's queues, reference counts and thread pools order accesses.
  *
  * Debian's GLib is not instrumented, and uses futexes and atomics that TSan cannot see. The TSan
- * build links our calls to these wrappers (CMakeLists.txt). Unlike suppressions, they leave the data
- * that is passed between the threads checked. */
+ * build links our calls to these wrappers (CMakeLists.txt). Unlike suppressions, they leave the
+ * data that is passed between the threads checked. */
 #include <assert.h>
 #include <glib.h>
 
