@@ -245,7 +245,7 @@ class Fuzzers(TestSet):
     seconds: int
     inputs: int
     fewer: Mapping[str, tuple[int, str]]  # exceptions: a fuzzer's own count, and the reason
-    more_seconds: int = 900  # that it gets to reach the count
+    more_seconds: int = 2400  # to reach the count; the slowest needs about 700
 
     def faults(self) -> Iterator[str]:
         for name, (inputs, reason) in self.fewer.items():

@@ -89,6 +89,13 @@ UNITS_WITHOUT_THREADS = ("test_(imap_|place|tail|replica_wire|replica_stream|mai
 UNITS_WHERE_THREADS_MEET = ("test_inbox", "test_loop", "test_periodic", "test_ask",
                             "test_heartbeat", "test_transport", "test_transport_strangers",
                             "test_storage_log")
+# Three nodes replicate small and large changes, fail over, rejoin by a snapshot, and stop.
+CLUSTER_UNDER_TSAN = files("cluster", "threads index_copy") + """
+    tests/cluster/test_large_bodies.py::test_large_and_small_messages_share_a_partition
+    tests/cluster/test_large_bodies.py::test_an_upload_survives_the_death_of_a_replica
+    tests/cluster/test_failures.py::test_the_owner_is_killed_under_idle
+    tests/cluster/test_failures.py::test_the_owner_is_killed_under_an_append_of_20_mb
+    tests/cluster/test_failures.py::test_a_paused_owner_comes_back_deposed"""
 PURE_FOLDERS = ("server/imap/syntax", "storage/mail", "storage/query")
 IDLE = {"jemalloc is linked": 'ldd "$TIDEMARKD" | grep libjemalloc',
         "idle connections": "tests/measure/measure idle",
@@ -191,11 +198,12 @@ STAGES = (
           Row(EVERY, Compiles(), "fuzz", needs=CLANG)),
     Stage("fuzz", "The parsers under libFuzzer, each with at least {:,} inputs".format(FUZZ_INPUTS),
           Row(SHORT, Fuzzers(20, FUZZ_INPUTS, FEWER_INPUTS), "fuzz", needs=CLANG),
-          Row(LONG, Fuzzers(180, FUZZ_INPUTS, FEWER_INPUTS), "fuzz", shares=2)),
+          Row(LONG, Fuzzers(180, FUZZ_INPUTS, FEWER_INPUTS), "fuzz", shares=2, minutes=45)),
     Stage("tsan", "Data races in units, one server and a cluster",
           Row(SHORT, Units(UNITS_WHERE_THREADS_MEET), "tsan", scope="some units", env=TSAN),
           Row(LONG, Pytest(files("blackbox", "sessions*"), without=("slow",)), "tsan", "server",
               env=TSAN),
+          Row(LONG, Pytest(CLUSTER_UNDER_TSAN), "tsan", "cluster", needs=ETCD, env=TSAN),
           Row(LONG, Units(omit=UNITS_WITHOUT_THREADS), "tsan", shares=2, env=TSAN)),
     Stage("coverage", "The IMAP syntax, mail parsers and queries exceed 90 % of lines",
           Row(SHORT, Coverage((Units(),), 90, PURE_FOLDERS), "coverage"),
