@@ -98,7 +98,9 @@ enum feature {
 	FEATURE_PARTITIONED_TABLES = 11, /* the tables of state/ have partitioned indexes */
 	FEATURE_ORDERED_IDS = 11,        /* leaders do not take the start of a guid for random */
 	FEATURE_AUDIT_REPLACING = 11,    /* an audit entry that is replaced counts only once */
-	PROTOCOL_NEWEST = 11,            /* the highest version above */
+
+	FEATURE_BAD_LINKS = 12, /* nodes report bad links, and leaders avoid their ends */
+	PROTOCOL_NEWEST = 12,   /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */
