@@ -579,6 +579,19 @@ def test_leader_of_etcd_paused(three, cluster):
     three.ready()
 
 
+def test_a_member_without_peers_forces_no_election_when_it_returns(make_etcd):
+    etcd = make_etcd(3)
+    term = etcd.status()[0]["raftTerm"]
+    etcd.kill(2)
+    etcd.kill(3)
+    let_time_pass(8, "seven election timeouts or more")
+    etcd.start(2)
+    etcd.start(3)
+    etcd.ready()
+    # Each timeout would have raised the term, and a higher term deposes any leader.
+    assert max(status["raftTerm"] for status in etcd.status()) < term + 6
+
+
 def test_members_that_were_not_configured(three, cluster):
     a = cluster(three, urls=three.url(1) + ",+")
     wait_until(lambda: a.status()["members"] >= 3)  # as etcd tells them

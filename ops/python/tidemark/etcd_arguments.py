@@ -26,6 +26,7 @@ def arguments(tls: str, name: str, data: str, urls: tuple[str, str], initial: st
         "peer-cert-file": tls + "/server.pem", "peer-key-file": tls + "/server.key",
         "peer-trusted-ca-file": tls + "/ca.pem", "peer-client-cert-auth": "",
         "heartbeat-interval": "50", "election-timeout": "500",
+        "pre-vote": "",  # A returning member then forces no election. Only etcd 3.5 defaults to it.
         "auto-compaction-mode": "periodic", "auto-compaction-retention": "10m",
         "experimental-watch-progress-notify-interval": "2s", "snapshot-count": "10000",
         "logger": "zap", "log-level": "error",
