@@ -82,7 +82,7 @@ uint64_t etcd_backoff_ms(unsigned failures)
 }
 
 /* How long an attempt may take: far less than the 7 s that etcd itself would let it hang. */
-static uint64_t answer_limit_ms(unsigned attempts)
+uint64_t etcd_limit_ms(unsigned attempts)
 {
 	uint64_t ms = ETCD_ANSWER_MILLISECONDS;
 
@@ -194,7 +194,7 @@ static void greet(struct etcd_client *c)
 	snprintf(c->greeting_url, sizeof(c->greeting_url), "%s/v3/kv/range", endpoint(c));
 	c->greeting.url = c->greeting_url;
 	c->greeting.body = buf_span(&c->greeting_body);
-	c->greeting.limit_ms = answer_limit_ms(c->refusals / c->options.endpoints->count);
+	c->greeting.limit_ms = etcd_limit_ms(c->refusals / c->options.endpoints->count);
 	c->greeting.reply_max_bytes = ETCD_ANSWER_MAX_BYTES;
 	c->greeting.may_connect = true;
 	c->greeting.ended = greeting_ended;
@@ -272,7 +272,7 @@ static void send_request(struct etcd_client *c, struct etcd_request *r)
 	snprintf(r->url, sizeof(r->url), "%s%s", endpoint(c), r->path);
 	r->call.url = r->url;
 	r->call.body = buf_span(&r->body);
-	r->call.limit_ms = answer_limit_ms(r->attempts);
+	r->call.limit_ms = etcd_limit_ms(r->attempts);
 	r->call.reply_max_bytes = ETCD_ANSWER_MAX_BYTES;
 	r->call.may_connect = false;
 	r->call.ended = request_ended;

@@ -95,5 +95,7 @@ void etcd_client_free(struct etcd_client **c);
 bool etcd_endpoint_is_good(const char *url, const struct etcd_tls *tls);
 /* After the n-th failure in a row (from 1): 500 ms, 1, 2, 4, 4 ... s, a quarter less or more. */
 uint64_t etcd_backoff_ms(unsigned failures);
+/* Returns the time limit of an attempt that follows so many failed ones: 1, 2, 4, 4 ... s. */
+uint64_t etcd_limit_ms(unsigned attempts);
 
 #endif

@@ -173,6 +173,7 @@ static void stream_open(struct etcd_watch *w)
 	w->call.url = w->url;
 	w->call.body = buf_span(&w->body);
 	w->call.limit_ms = 0;
+	w->call.connect_ms = etcd_limit_ms(w->failures / w->options.endpoints->count);
 	w->call.reply_max_bytes = ETCD_WATCH_MAX_BYTES;
 	w->call.may_connect = true;
 	w->call.part = on_part;

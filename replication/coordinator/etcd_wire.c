@@ -283,7 +283,8 @@ static void set_http(CURL *easy, const struct etcd_wire *w, const struct etcd_ca
 	curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)c->body.bytes);
 	curl_easy_setopt(easy, CURLOPT_POSTFIELDS, c->body.at);
 	curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
-	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)ETCD_CONNECT_MILLISECONDS);
+	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
+			 (long)(c->limit_ms != 0 ? c->limit_ms : c->connect_ms));
 	curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)c->limit_ms);
 	/* A watch can be idle for minutes, in which a proxy or a NAT would forget it. */
 	curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, c->limit_ms == 0 ? 1L : 0L);
@@ -306,6 +307,7 @@ void etcd_wire_start(struct etcd_wire *w, struct etcd_call *c)
 	CURL *easy = curl_easy_init();
 
 	assert(c->easy == NULL);
+	assert(c->limit_ms != 0 || c->connect_ms != 0);
 	if (easy == NULL)
 		abort();
 	c->easy = easy;

@@ -30,7 +30,8 @@ struct etcd_call {
 	/* Set by the caller; all else zero. */
 	const char *url;
 	struct span body;
-	uint64_t limit_ms;      /* for all of it; 0: none (connecting is always limited) */
+	uint64_t limit_ms;      /* for all of it, including the connection; 0: none */
+	uint64_t connect_ms;    /* for the connection, if there is no other limit */
 	size_t reply_max_bytes; /* more is a failure */
 	bool may_connect;       /* else it goes through the connection that is there, or fails */
 	/* There is more in `reply`, of which the callee may drop what it has used. NULL: gathered.

@@ -333,8 +333,7 @@ enum {
 	ETCD_PAGE_MAX_ROWS = 1000, /* of a list */
 	ETCD_ANSWER_MAX_BYTES = 4 * 1024 * 1024,
 	ETCD_WATCH_MAX_BYTES = 16 * 1024 * 1024, /* of one message of the stream */
-	ETCD_WRITES_MAX = 20000, /* rows that wait to be written; more are dropped */
-	ETCD_CONNECT_MILLISECONDS = 1000,
+	ETCD_WRITES_MAX = 20000,         /* rows that wait to be written; more are dropped */
 	ETCD_ANSWER_MILLISECONDS = 1000, /* the first time; doubled with each repeat up to */
 	ETCD_ANSWER_MAX_MILLISECONDS = 4000,
 	ETCD_REPEAT_MILLISECONDS = 500, /* doubled with each repeat up to */

@@ -410,6 +410,16 @@ def test_a_slow_way_is_no_reason_for_doubles(etcd, cluster, proxy):
     assert etcd.value("part/00000")["version"] == 4
 
 
+def test_connecting_may_take_longer_than_a_second(etcd, node, cluster, proxy):
+    p = proxy(etcd.port())
+    a = cluster(etcd)
+    p.delay = 0.55  # in each direction, so the TLS handshake takes over a second
+    b = node(etcd, node=2, urls=p.url)
+    b.wait("listed")
+    a.ask("swap", 0, 2, 1, "2", what="swapped")
+    b.wait("news", partition=0, version=2)
+
+
 # ---- the watch ----
 
 def test_watch_goes_on_where_it_was(etcd, node, cluster, proxy):
