@@ -9,8 +9,9 @@ enum {
 	HTTP_FIELDS_MAX = 100,
 	HTTP_CHUNK_LINE_MAX_BYTES = 1024, /* its size, with what may stand behind it */
 	HTTP_TRAILER_MAX_BYTES = 8 * 1024,
-	HTTP_IDLE_MAX_SECONDS = 5 * 60, /* between requests */
-	HTTP_LOGIN_SECONDS = 5 * 60,    /* that a login is remembered */
+	HTTP_IDLE_MAX_SECONDS = 5 * 60,       /* between requests */
+	HTTP_LOGIN_SECONDS = 5 * 60,          /* that a login is remembered */
+	HTTP_LOGIN_TRUST_MILLISECONDS = 1000, /* after the leader has accepted it */
 	HTTP_LOGINS_MAX = 32 * 1024,
 };
 static_assert(HTTP_HEAD_MAX_BYTES < (int)SESSION_LOGIN_INPUT_MAX_BYTES,

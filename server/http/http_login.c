@@ -11,6 +11,7 @@
 #include "storage/base/err.h"
 #include "storage/base/wipe.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 static struct http_logins *logins_of(const struct http_session *s)
@@ -168,14 +169,43 @@ static bool enter(struct http_session *s, const struct auth_account *who)
 	return dialog_enter_again(d, who);
 }
 
-/* By what is remembered. */
-static bool is_known(struct http_session *s)
+static bool find_remembered(struct http_session *s, struct auth_account *ret)
 {
+	return http_logins_find(logins_of(s), s->shown, now_ms(s), dialog_arena(&s->dialog), ret,
+				&s->shown_until_ms);
+}
+
+/* If the leader does not answer, the request proceeds and reports that in its own way. */
+static void on_confirmation(struct dialog *d, const Tm__ReadFrame *f)
+{
+	struct http_session *s = http_session_of(d);
 	struct auth_account who;
 
-	return http_logins_find(logins_of(s), s->shown, now_ms(s), dialog_arena(&s->dialog), &who,
-				&s->shown_until_ms) &&
-	       enter(s, &who);
+	assert(f->end && d->who.account == NULL);
+	if (f->outcome == TM__OUTCOME__SIGNED_OUT || f->outcome == TM__OUTCOME__NO_ACCOUNT)
+		http_forget_login(s);
+	else if (f->account != NULL)
+		http_logins_confirm(logins_of(s), s->shown, now_ms(s));
+	if (find_remembered(s, &who) && enter(s, &who))
+		http_go_on(s);
+	else
+		begin_login(s, http_field(http_head_of(s), "Authorization"));
+}
+
+/* Shows a remembered login to the account's leader. The dialog has not entered the account, so a
+ * refusal does not end it. */
+static void request_confirmation(struct dialog *d, const struct auth_account *who)
+{
+	struct arena *a = dialog_arena(d);
+	Tm__Asker *asker = arena_alloc(a, sizeof(*asker));
+	Tm__Read *read = dialog_read_of(d, arena_strdup(a, who->key), asker);
+
+	tm__asker__init(asker);
+	asker->account = who->id.v;
+	asker->credentials = who->credentials;
+	read->what_case = TM__READ__WHAT_ACCOUNT_ROW;
+	arena_add_member(a, &read->base, read->what_case);
+	dialog_send_read(d, on_confirmation);
 }
 
 /* Without an Authorization field. */
@@ -212,6 +242,7 @@ bool http_log_in(struct http_session *s)
 	struct dialog *d = &s->dialog;
 	struct span words = http_field(http_head_of(s), "Authorization");
 	uint8_t mac[HTTP_LOGIN_MAC_BYTES];
+	struct auth_account who;
 
 	find_client(s);
 	if (words.at == NULL) {
@@ -224,7 +255,13 @@ bool http_log_in(struct http_session *s)
 		return true;
 	dialog_log_out(d);
 	memcpy(s->shown, mac, sizeof(mac));
-	if (is_known(s))
+	bool is_remembered = find_remembered(s, &who);
+
+	if (is_remembered && now_ms(s) >= s->shown_until_ms) {
+		request_confirmation(d, &who);
+		return false;
+	}
+	if (is_remembered && enter(s, &who))
 		return true; /* else also if it has too many sessions, which the login says */
 	begin_login(s, words);
 	return false;

@@ -9,7 +9,7 @@
 
 struct login {
 	uint8_t mac[HTTP_LOGIN_MAC_BYTES];
-	uint64_t until_ms;
+	uint64_t until_ms, trusted_until_ms;
 	partition_id partition; /* ids are unique only within it */
 	account_id id;
 	uint64_t credentials;
@@ -112,7 +112,7 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 					      .limits = one->limits };
 		if (one->master != NULL)
 			ret->master = arena_strdup(a, span_str(one->master));
-		*until_ms = one->until_ms;
+		*until_ms = MIN(one->until_ms, one->trusted_until_ms);
 	}
 	(void)pthread_mutex_unlock(&l->lock);
 	return is_known;
@@ -122,12 +122,13 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 			  partition_id p, const struct auth_account *who, uint64_t now_ms)
 {
 	struct login *one = g_malloc0(sizeof(*one) + who->key.bytes + who->name.bytes + 2);
-	uint64_t until_ms = now_ms + HTTP_LOGIN_SECONDS * 1000;
+	uint64_t trusted_until_ms = now_ms + HTTP_LOGIN_TRUST_MILLISECONDS;
 
 	memcpy(one->mac, mac, sizeof(one->mac));
 	memcpy(one->account, who->key.at, who->key.bytes);
 	one->name = memcpy(one->account + who->key.bytes + 1, who->name.at, who->name.bytes);
-	one->until_ms = until_ms;
+	one->until_ms = now_ms + HTTP_LOGIN_SECONDS * 1000;
+	one->trusted_until_ms = trusted_until_ms;
 	one->partition = p;
 	one->id = who->id;
 	one->credentials = who->credentials;
@@ -143,7 +144,18 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 	g_hash_table_add(l->by_mac, one);
 	g_queue_push_tail_link(&l->oldest, &one->link);
 	(void)pthread_mutex_unlock(&l->lock);
-	return until_ms;
+	return trusted_until_ms;
+}
+
+void http_logins_confirm(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES],
+			 uint64_t now_ms)
+{
+	(void)pthread_mutex_lock(&l->lock);
+	struct login *one = g_hash_table_lookup(l->by_mac, mac);
+
+	if (one != NULL)
+		one->trusted_until_ms = now_ms + HTTP_LOGIN_TRUST_MILLISECONDS;
+	(void)pthread_mutex_unlock(&l->lock);
 }
 
 void http_logins_forget(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES])

@@ -3,7 +3,6 @@ import contextlib
 import http.client
 import json
 import re
-import time
 
 from lib import imapc, jmapc, lmtpc, managesievec, popc
 from model import FLAGS
@@ -13,7 +12,6 @@ BROKEN = (OSError, EOFError, http.client.HTTPException, imapc.Closed)
 # How the protocols, and the assertions of their clients, report a temporary failure.
 TEMPORARY = re.compile(r"\[UNAVAILABLE\]|no answer within|<4\d\d |SYS/TEMP|TRYLATER|<BYE |"
                        r"serverUnavailable|account is busy|\b503\b|TEMP |temp|DEFER|\b4\d\d 4\.")
-HTTP_LOGIN_SECONDS = 300  # for which a node remembers a login
 
 
 def is_temporary(error):
@@ -85,10 +83,6 @@ class Jmap(jmapc.Jmap):
     def __init__(self, server, user):
         super().__init__(server, user.name, user.password, tls=True)
         with closed_on_error(self):
-            if user.signed_out and time.monotonic() - user.signed_out < HTTP_LOGIN_SECONDS:
-                # A node that has missed the sign-out ends the login that it remembers only now.
-                status, _, body = self.request("GET", "/.well-known/jmap")
-                assert status == 200 or (status == 401 and b"Signed out" in body), (status, body)
             self.id = self.session()["primaryAccounts"][jmapc.MAIL]
             self.folders = {"INBOX" if m["role"] == "inbox" else m["name"]: m["id"]
                             for m in self.method("Mailbox/get")["list"]}
