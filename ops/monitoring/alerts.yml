@@ -783,6 +783,19 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkerasureoverdue
           procedure_url: file:///usr/share/doc/tidemark/docs/erasure.md#an-overdue-erasure
 
+      - alert: TidemarkClockWrong
+        expr: tidemark_clock_ahead_seconds > 0 or tidemark_clock_jump_seconds != 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of node {{ $labels.instance }} has jumped, or is ahead of another's"
+          condition: A clock has jumped in the last day, or two clocks differ by over a minute.
+          description: >-
+            Nothing expires early, but old mail and backups may stay longer. `tidemark status` names
+            the node. Correct its time synchronization.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkclockwrong
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-wrong-clock
+
       - alert: TidemarkNodeUnencrypted
         expr: tidemark_disk_encrypted == 0 and on (job) max by (job) (tidemark_disk_encrypted) == 1
         for: 15m

@@ -5,6 +5,7 @@
 #include "replication/partition/shared.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
@@ -23,7 +24,11 @@
 enum {
 	RECORDS_MAX = JANITOR_PURGES_MAX + 2 + JANITOR_HISTORIES_MAX,
 	SPREAD = 64,
+	DEPARTURES_SECONDS = (DEPARTURES_DAYS + 1) * DAY_SECONDS,
+	RECEIPTS_SECONDS = (RECEIPT_DAYS + 1) * DAY_SECONDS,
 };
+
+static_assert(RECEIPTS_SECONDS <= DEPARTURES_SECONDS, "one expiry time protects both");
 
 struct purge {
 	account_id account;
@@ -53,6 +58,8 @@ struct search {
 	int64_t uploads_before; /* JMAP uploads have a quota, and need not be deleted early */
 	int64_t history_before;
 	int64_t departures_before, receipts_before;
+	int64_t expiry_time;  /* as in HistoryForgotten */
+	bool spares_receipts; /* That record would delete them early, so only an erasure gets it. */
 	bool look_at_results; /* and at histories */
 	bool look_at_bodies;
 	bool is_early;                   /* since much waits */
@@ -202,7 +209,8 @@ static int found_history(void *data, account_id a, int64_t oldest)
 
 	if (s->erasure != NULL && janitor_erasure_forgets(s->erasure, oldest, s->history_before))
 		return take_history(s, a);
-	if (s->history_before != INT64_MAX && oldest >= s->history_before - DAY_SECONDS)
+	if (s->history_before != INT64_MAX &&
+	    (s->spares_receipts || oldest >= s->history_before - DAY_SECONDS))
 		return OK;
 	return take_history(s, a);
 }
@@ -272,9 +280,9 @@ static int look(struct search *s)
 		rc = store_dedups(snapshot, s->partition, &a, found_result, s);
 	if (rc == OK && s->look_at_results)
 		rc = store_histories(snapshot, s->partition, found_history, s);
-	if (rc == OK && s->look_at_results)
+	if (rc == OK && s->look_at_results && !s->spares_receipts)
 		rc = store_departures(snapshot, s->partition, found_departures, s);
-	if (rc == OK && s->look_at_results)
+	if (rc == OK && s->look_at_results && !s->spares_receipts)
 		rc = store_receipts(snapshot, s->partition, found_receipts, s);
 	arena_free(&a);
 	store_snapshot_close(&snapshot);
@@ -452,13 +460,14 @@ static Tm__Record *evaluate_purge(const struct purge *from, struct arena *a)
 	return new_record(a, TM__RECORD__WHAT_MAILBOX_PURGED, r);
 }
 
-static Tm__Record *evaluate_history(account_id account, int64_t before, struct arena *a)
+static Tm__Record *evaluate_history(const struct search *s, account_id account, struct arena *a)
 {
 	Tm__HistoryForgotten *r = arena_alloc(a, sizeof(*r));
 
 	tm__history_forgotten__init(r);
 	r->account = account.v;
-	r->before = before;
+	r->before = s->history_before;
+	r->expiry_time = s->expiry_time;
 	return new_record(a, TM__RECORD__WHAT_HISTORY_FORGOTTEN, r);
 }
 
@@ -482,8 +491,7 @@ Tm__Change *janitor_evaluate(struct janitor *j, struct arena *a)
 	for (size_t i = 0; i < s->purge_count; i++)
 		c->records[c->n_records++] = evaluate_purge(&s->purges[i], a);
 	for (size_t i = 0; i < s->history_count; i++)
-		c->records[c->n_records++] =
-			evaluate_history(s->histories[i], s->history_before, a);
+		c->records[c->n_records++] = evaluate_history(s, s->histories[i], a);
 	j->at_once = (s->more || s->more_results) && c->n_records > 0;
 	if (s->more_results)
 		j->next_results_ms = 0;
@@ -530,20 +538,52 @@ void janitor_age_uploads(const struct janitor *j, struct upload_table *t)
 	/* The table has every recent message, and is scanned whenever one has expired. */
 	int64_t step = age / 16 + 1;
 
-	upload_table_age(t, (now - age) / step * step);
+	upload_table_age(t, (now - age) / step * step, lacks_room(j) ? 0 : expiry_lag(age));
 	if (janitor_erasure_awaits_upload(&j->erasure))
 		upload_table_age_unknown(t, now - UPLOAD_QUIET_SECONDS);
 	if (much_waits(j))
 		upload_table_age_counted(t, now - WASTE_QUIET_SECONDS, now - UPLOAD_QUIET_SECONDS);
 }
 
+/* EC4: returns the cutoff for data that an erasure of messages relies on having expired. */
+static int64_t cutoff_within_deadline(const struct node *n, int64_t now, int64_t period)
+{
+	int64_t most = atomic_load(&n->history_max_seconds), cutoff = expiry_cutoff(period);
+
+	return most > 0 ? MAX(cutoff, now - most) : cutoff;
+}
+
 /* INT64_MAX: all of it goes. */
 static int64_t history_before(const struct node *n, int64_t now)
 {
 	unsigned days = atomic_load(&n->history_days);
-	int64_t seconds = (int64_t)days * DAY_SECONDS, most = atomic_load(&n->history_max_seconds);
 
-	return days == 0 ? INT64_MAX : now - (most > 0 && most < seconds ? most : seconds);
+	return days == 0 ? INT64_MAX : cutoff_within_deadline(n, now, (int64_t)days * DAY_SECONDS);
+}
+
+/* Decides what is old enough. EC4: a hurried round frees space by the system clock. */
+static void set_cutoffs(const struct janitor *j, struct search *s, int64_t now)
+{
+	const struct node *n = j->partition->owner->node;
+	int64_t body_seconds = janitor_body_seconds(j->options);
+	int64_t usual = expiry_cutoff(body_seconds);
+	int64_t expiry_time = expiry_cutoff(DEPARTURES_SECONDS) + DEPARTURES_SECONDS;
+
+	if (s->erasure != NULL)
+		usual = MIN(cutoff_within_deadline(n, now, body_seconds), now - body_seconds);
+	s->is_early = !lacks_room(j) && much_waits(j);
+	s->bodies_before = is_hurried(j) ? now - BODY_COLLECT_SHORT_SECONDS : usual;
+	s->uploads_before = s->is_early ? usual : s->bodies_before;
+	s->results_before =
+		expiry_cutoff(or_default(j->options->dedup_seconds, DEDUP_KEEP_SECONDS));
+	s->lasting_before = expiry_cutoff(DEDUP_LASTING_SECONDS);
+	s->history_before = history_before(n, now);
+	s->departures_before = expiry_time - DEPARTURES_SECONDS;
+	s->receipts_before = expiry_time - RECEIPTS_SECONDS;
+	if (node_knows(n, FEATURE_EXPIRY_TIME))
+		s->expiry_time = expiry_time;
+	else /* The downtime of an upgrade must not stop the expiry until it is finalized. */
+		s->spares_receipts = now - expiry_time > HOUR_SECONDS;
 }
 
 /* Bodies that have lost their last reference since the last walk are younger than its `oldest`,
@@ -567,16 +607,8 @@ static void begin(struct janitor *j, uint64_t now_ms)
 	s->janitor = j;
 	s->partition = p->id;
 	s->store = p->owner->node->db->store;
-	s->is_early = !lacks_room(j) && much_waits(j);
-	s->bodies_before = now - (is_hurried(j) ? BODY_COLLECT_SHORT_SECONDS
-						: janitor_body_seconds(j->options));
-	s->uploads_before = s->is_early ? now - janitor_body_seconds(o) : s->bodies_before;
-	s->results_before = now - or_default(o->dedup_seconds, DEDUP_KEEP_SECONDS);
-	s->lasting_before = now - DEDUP_LASTING_SECONDS;
-	s->history_before = history_before(p->owner->node, now);
-	s->departures_before = now - (DEPARTURES_DAYS + 1) * DAY_SECONDS;
-	s->receipts_before = now - (int64_t)(RECEIPT_DAYS + 1) * DAY_SECONDS;
 	s->erasure = janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
+	set_cutoffs(j, s, now);
 	s->look_at_bodies = may_have_expired(&j->walk, s->bodies_before, now) || s->erasure != NULL;
 	s->walk = j->walk.has_cursor ? j->walk : (struct body_walk){ .oldest = now };
 	s->look_at_results = now_ms >= j->next_results_ms || s->erasure != NULL;

@@ -6,6 +6,7 @@
 #include "replication/transport/link_socket.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
@@ -83,6 +84,7 @@ static void take_answer(struct heartbeat *h, struct heartbeat_peer *p,
 	if (!heartbeat_state_answer(&p->state, f, now))
 		return;
 	histogram_record_ns(h->round_trip, (now - p->state.answered_ms) * 1000000u);
+	expiry_clock_note_peer(f->time, p->state.answered_ms); /* before it counts for a lease */
 	heartbeat_publish_answer(h, p);
 	if (p->round == 0 || f->number < p->round)
 		return;
@@ -171,6 +173,7 @@ static void put_answer(struct heartbeat *h, struct heartbeat_peer *p, size_t roo
 {
 	struct heartbeat_frame f = { .kind = HEARTBEAT_ANSWER, .number = p->heard.number };
 
+	f.time = clock_real_seconds();
 	heartbeat_list_exceptions(h, &p->heard.list, &f.list);
 	bool fits = heartbeat_frame_put(&f, room, out);
 	assert(fits);

@@ -71,6 +71,8 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 		put_item(out, &f->list.items[i], &before);
 	if (f->has_opened)
 		put_opened(out, f);
+	else if (f->time != 0)
+		put_opened(out, &(struct heartbeat_frame){ .opened[0][0] = (uint64_t)f->time });
 	return out->bytes - begin <= room;
 }
 
@@ -139,6 +141,7 @@ int heartbeat_frame_get(struct span in, struct heartbeat_frame *ret)
 		heartbeat_list_free(&f.list);
 		return ERR_BAD_INPUT;
 	}
+	f.time = f.kind == HEARTBEAT_ANSWER ? (int64_t)f.opened[0][0] : 0;
 	f.stopped = (flags & FLAG_STOPPED) != 0;
 	f.leaving = (flags & FLAG_LEAVING) != 0;
 	f.full = (flags & FLAG_FULL) != 0;

@@ -58,6 +58,9 @@ struct heartbeat_frame {
 	unsigned lane_report; /* lane_health.c; in the flags, since FEATURE_LANE_PROBES */
 	bool has_sieve;       /* the sender runs Sieve scripts; older releases ignore the flag */
 	struct heartbeat_list list;
+	/* In an answer: the sender's unix time, or 0. It takes the place of a beat's first mark,
+	 * which older releases skip. */
+	int64_t time;
 	/* In a beat: the receiver's newest frame that came in each channel (link_proof.h). */
 	bool has_opened;                         /* else it is of an older version */
 	unsigned more_channels[HEARTBEAT_LANES]; /* that the sender has, after the first */

@@ -9,6 +9,7 @@
 #include "server/front/name_read.h"
 #include "server/jmap/pusher_private.h"
 #include "storage/base/clock.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/metrics.h"
 #include "storage/change/logins.h"
 #include "storage/change/push_rows.h"
@@ -135,14 +136,18 @@ static void serve_subscription(struct push_check *k, size_t index)
 	const struct push_account *a = k->account;
 	const Tm__PushSubscription *s = k->row->subscriptions[index];
 	struct push_target *t = target_of(k, s);
-	int64_t now = clock_real_seconds();
+	int64_t now = clock_real_seconds(), lag = expiry_lag(PUSH_LIFETIME_SECONDS);
 	bool is_paused = s->restores < a->partition->restores &&
 			 !front_config(pusher_of(a)->front)->push.resume_restored;
 
-	if (t->is_gone || push_end_time(s) <= now || has_old_key(pusher_of(a), s)) {
+	if (t->is_gone || push_end_time(s) <= now - lag || has_old_key(pusher_of(a), s)) {
 		push_post_cancel(&t->post);
 		t->is_gone = true;
 		add_id(ask_arena(a->ask), &k->op->destroy, &k->op->n_destroy, s->id);
+		return;
+	}
+	if (push_end_time(s) <= now) { /* by a clock that may be wrong */
+		check_again_at(k, now + RECHECK_SECONDS);
 		return;
 	}
 	check_again_at(k, push_end_time(s));

@@ -4,6 +4,7 @@
 #include "server/front/activity.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/entry_name.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
 #include "storage/base/time_units.h"
@@ -12,7 +13,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 struct rule {
 	uint64_t mailbox;
@@ -43,9 +43,11 @@ static void list(const struct front *f, Tm__ListAccounts *l)
 	(void)l; /* all of them */
 }
 
-static int64_t today(void)
+/* Returns the first day that is not certainly more than so many days ago. */
+static int64_t days_ago(uint32_t days)
 {
-	return time(NULL) / DAY_SECONDS + TEST_BOUND("TIDEMARK_DAYS_AHEAD", 0);
+	return expiry_cutoff((int64_t)days * DAY_SECONDS) / DAY_SECONDS +
+	       TEST_BOUND("TIDEMARK_DAYS_AHEAD", 0);
 }
 
 /* ---- 1: what people have chosen ---- */
@@ -80,7 +82,7 @@ static bool own_days(const Tm__ListedMetadata *m, uint32_t *ret)
 
 		if (strcmp(m->entries[i]->name, ENTRY_KEEP) == 0) {
 			found = entry_keep_days(value, ret);
-		} else if (today() - entry_rule_change(value).day <= RETENTION_GRACE_DAYS) {
+		} else if (entry_rule_change(value).day >= days_ago(RETENTION_GRACE_DAYS)) {
 			*ret = 0;
 			return true;
 		}
@@ -135,7 +137,7 @@ static uint32_t rule_for(const struct keeper *k, const Tm__MailboxRow *m)
 static void search(struct keeper *k, struct ask *a)
 {
 	const struct rule *r = &k->rules[k->next];
-	struct search_node old = { .key = SEARCH_SAVED_BEFORE, .day = today() - r->days };
+	struct search_node old = { .key = SEARCH_SAVED_BEFORE, .day = days_ago(r->days) };
 	const struct search_program p = { .root = &old };
 	struct uidset all = { 0 };
 	struct buf program = { 0 };

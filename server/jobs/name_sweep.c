@@ -5,8 +5,8 @@
 #include "server/directory/members.h"
 #include "server/directory/name_change.h"
 #include "server/front/name_read.h"
-#include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
+#include "storage/base/expiry_clock.h"
 
 enum {
 	NAME_SWEEP_SECONDS = 300,
@@ -173,8 +173,8 @@ static void read_rows(struct row_check *c, struct ask *a, char *after)
 
 static void check_next_row(struct row_check *c, struct ask *a)
 {
-	int64_t before = clock_real_seconds() -
-			 TEST_BOUND("TIDEMARK_RESERVATION_SECONDS", RESERVATION_SECONDS);
+	int64_t before =
+		expiry_cutoff(TEST_BOUND("TIDEMARK_RESERVATION_SECONDS", RESERVATION_SECONDS));
 
 	while (c->checked < c->page->n_entries) {
 		const Tm__DirectoryEntry *entry = c->page->entries[c->checked++];

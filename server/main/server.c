@@ -49,6 +49,7 @@
 #include "server/status/account_metrics.h"
 #include "server/status/backup_coverage.h"
 #include "server/status/certificate_metrics.h"
+#include "server/status/clock_metrics.h"
 #include "server/status/cluster_metrics.h"
 #include "server/status/cold_check.h"
 #include "server/status/cold_totals.h"
@@ -70,6 +71,7 @@
 #include "storage/base/metrics.h"
 #include "storage/base/thread.h"
 #include "storage/base/workpool.h"
+#include "storage/datadir/clock_watch.h"
 #include "storage/datadir/identity.h"
 #include "storage/objects/object_stores.h"
 
@@ -228,6 +230,8 @@ static int open_node(struct server *s)
 		log_warn("cannot open the search index; text searches read every message until the "
 			 "next start",
 			 LOG_STR("data", c->data), LOG_STR("directory", "words"));
+	if (rc == OK)
+		rc = clock_watch_start(c->data, &s->clock_watch);
 	if (rc == OK) {
 		s->copy = data_copy_new(s->node->db, c->data);
 		s->backup_coverage = backup_coverage_new(s->node, s->copy, s->metrics);
@@ -412,6 +416,7 @@ static int open_all(struct server *s)
 	certificate_metrics_register(s->metrics, s->tls, &s->config);
 	node_metrics_register(s->metrics, s->node, s->net);
 	erasure_metrics_register(s->metrics, s->eraser);
+	clock_metrics_register(s->metrics);
 	scrub_metrics_register(s->metrics, s->node);
 	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
 	cold_metrics_register(s->metrics, s->node);
@@ -555,6 +560,15 @@ static void free_services(struct server *s)
 	jmap_free(&s->jmap);
 }
 
+static void close_node(struct server *s)
+{
+	eraser_stop(s->eraser);
+	clock_watch_stop(&s->clock_watch);
+	backup_coverage_free(&s->backup_coverage);
+	data_copy_free(&s->copy);
+	node_close(&s->node);
+}
+
 void server_close(struct server **ss)
 {
 	struct server *s = *ss;
@@ -584,10 +598,7 @@ void server_close(struct server **ss)
 	server_close_push(s);
 	auth_stop(s->auth);
 	workpool_close(&s->jmap_parsers);
-	eraser_stop(s->eraser);
-	backup_coverage_free(&s->backup_coverage);
-	data_copy_free(&s->copy);
-	node_close(&s->node);
+	close_node(s);
 	cold_check_free(&s->cold_check);
 	eraser_free(&s->eraser);
 	sweep_free(&s->erase_sweep);

@@ -82,6 +82,7 @@ struct server {
 	struct data_copy *copy;
 	struct backup_coverage *backup_coverage;
 	struct eraser *eraser;
+	struct clock_watch *clock_watch;
 	struct admin *secure_admin;   /* over TLS; NULL: it is off */
 	struct admin *secure_console; /* likewise */
 	struct main_site *site;

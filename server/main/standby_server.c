@@ -11,6 +11,7 @@
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
 #include "server/standby/standby_status.h"
+#include "server/status/clock_metrics.h"
 #include "server/status/erasure_metrics.h"
 #include "server/status/node_metrics.h"
 #include "server/status/process_metrics.h"
@@ -19,9 +20,11 @@
 #include "storage/base/clock.h"
 #include "storage/base/cpus.h"
 #include "storage/base/err.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/periodic.h"
+#include "storage/datadir/clock_watch.h"
 #include "storage/erase/eraser.h"
 #include "storage/scrub/scrubber.h"
 
@@ -42,6 +45,7 @@ struct standby_server {
 	char token_file[PATH_MAX], socket[PATH_MAX];
 
 	struct periodic *thread;
+	struct clock_watch *clock_watch;
 	_Atomic bool is_stopping; /* ends the requests in flight */
 
 	/* The thread's. */
@@ -85,6 +89,14 @@ int standby_keep_secret(const char *dir, const Tm__MainSite *site)
 
 /* ---- the puller's thread ---- */
 
+/* The main site has dated the mail that this node will expire after a takeover. */
+static void note_main_clock(const Tm__StandbyState *state)
+{
+	uint64_t waited_ms = clock_real_us() / 1000 - (uint64_t)state->asked_ms;
+
+	expiry_clock_note_peer(state->point->time_ms / 1000, clock_boot_ms() - waited_ms);
+}
+
 static void publish(struct standby_server *s)
 {
 	const Tm__StandbyState *state = s->copy.state;
@@ -96,6 +108,7 @@ static void publish(struct standby_server *s)
 	if (state->point != NULL) {
 		s->row.phase = state->point->phase;
 		s->clock_offset_ms = state->point->time_ms - state->asked_ms;
+		note_main_clock(state);
 	}
 	pthread_mutex_unlock(&s->lock);
 }
@@ -298,6 +311,7 @@ static void open_maintenance(struct standby_server *s)
 	encryption_metrics_register(s->metrics, s->config);
 	scrub_metrics_register(s->metrics, n);
 	erasure_metrics_register(s->metrics, n->eraser);
+	clock_metrics_register(s->metrics);
 	metrics_collector(s->metrics, collect_metrics, s);
 }
 
@@ -323,6 +337,8 @@ static int open_copy(struct standby_server *s, struct buf *why)
 		rc = db_open(&o, &s->node.db, why);
 	if (rc == OK) /* it may receive anything that this release knows */
 		rc = identity_refuse_older(c->data, PROTOCOL_NEWEST, why);
+	if (rc == OK)
+		rc = clock_watch_start(c->data, &s->clock_watch);
 	if (rc < 0)
 		return rc;
 	s->link.cancel = s->repair.link.cancel = &s->is_stopping;
@@ -391,6 +407,7 @@ void standby_server_close(struct standby_server **server)
 	eraser_stop(s->node.eraser);
 	data_copy_free(&s->backup);
 	scrubber_stop(s->node.scrubber);
+	clock_watch_stop(&s->clock_watch);
 	db_close(&s->node.db);
 	scrubber_free(&s->node.scrubber);
 	eraser_free(&s->node.eraser);

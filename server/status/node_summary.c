@@ -24,6 +24,8 @@ static const struct summed_metric {
 	{ "tidemark_backup_incomplete", NULL },
 	{ "tidemark_backup_time_seconds", NULL },
 	{ "tidemark_certificate_expiry_time_seconds", "use" },
+	{ "tidemark_clock_ahead_seconds", NULL },
+	{ "tidemark_clock_jump_seconds", NULL },
 	{ "tidemark_cold_due_bytes", NULL },
 	{ "tidemark_cold_expired_bytes", "store" },
 	{ "tidemark_cold_heartbeat_age_seconds", "store" },

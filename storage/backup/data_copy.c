@@ -4,6 +4,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
@@ -136,7 +137,7 @@ static void hold_again(struct data_copy *c)
 
 	c->taken_at = written;
 	read_times(c, f);
-	if (clock_real_seconds() < written + LOG_HOLD_MAX_SECONDS && read_copied(c, f))
+	if (expiry_cutoff(LOG_HOLD_MAX_SECONDS) < written && read_copied(c, f))
 		log_hold_set(log_hold_of(c->db->log), c->named_at);
 	(void)fclose(f);
 }

@@ -1,6 +1,7 @@
 /* evaluate_kept.c: the mailbox with what was deleted lately is made and removed (kept.h). Messages
  * come there by eval_keep(), in evaluate_copy.c. */
 #include "storage/base/crash_point.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/limits.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
@@ -69,7 +70,7 @@ static int64_t left_seconds(void)
 
 static bool is_over(const struct evaluation *e, const struct account *a)
 {
-	return a->row->kept_until != 0 && a->row->kept_until <= e->now;
+	return a->row->kept_until != 0 && a->row->kept_until <= e->now - expiry_lag(left_seconds());
 }
 
 enum evaluated evaluate_keep_deleted(struct evaluation *e, const Tm__KeepDeleted *op)

@@ -1,5 +1,6 @@
 #include "storage/change/evaluate_push.h"
 
+#include "storage/base/expiry_clock.h"
 #include "storage/base/fair.h"
 #include "storage/change/directory.h"
 #include "storage/change/evaluate_directory.h"
@@ -204,9 +205,10 @@ static Tm__Outcome change_row(struct evaluation *e, const struct account *a, str
 			      const Tm__ChangePush *op)
 {
 	Tm__PushRow *row = edit->row;
+	int64_t now = e->now - expiry_lag(PUSH_LIFETIME_SECONDS);
 
 	for (size_t i = row->n_subscriptions; i-- > 0;)
-		if (push_end_time(row->subscriptions[i]) <= e->now ||
+		if (push_end_time(row->subscriptions[i]) <= now ||
 		    is_destroyed(op, row->subscriptions[i]->id))
 			remove_subscription(edit, i);
 	if (op->checkpoint != NULL) {

@@ -1,5 +1,8 @@
 #include "storage/change/evaluate_receipt.h"
 
+#include "storage/base/expiry_clock.h"
+#include "storage/base/limits.h"
+#include "storage/base/time_units.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/threads.h"
 
@@ -34,12 +37,16 @@ void eval_add_receipt(struct evaluation *e, const struct account *a, const Tm__R
 		return;
 	Tm__Record *record = eval_record(e, TM__RECORD__WHAT_RECEIPT_NOTED);
 	Tm__Receipt *copy = arena_alloc(e->arena, sizeof(*copy));
+	/* The janitor also judges receipts by this period, which is longer than theirs. */
+	int64_t lag = expiry_lag((int64_t)DEPARTURES_DAYS * DAY_SECONDS);
 
 	tm__receipt__init(copy);
 	copy->key = r->key;
 	copy->check = r->check;
 	record->receipt_noted->account = a->id.v;
 	record->receipt_noted->receipt = copy;
+	if (lag > 0 && eval_knows(e, FEATURE_EXPIRY_TIME))
+		record->receipt_noted->expiry_time = e->now - lag;
 	eval_add(e, record);
 	threads_put(e->batch->threads, (struct thread_key){ a->id.v, r->key, true }, r->check);
 }

@@ -1,5 +1,6 @@
 #include "storage/change/number.h"
 
+#include "storage/base/expiry_clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/time_units.h"
 #include "storage/change/kept.h"
@@ -74,7 +75,11 @@ struct account_moment account_moment_now(const struct account *a)
 
 bool account_is_followed(const struct account *a, int64_t now)
 {
-	return a->row->followed != 0 && now - a->row->follower_came < DEPARTURES_DAYS * DAY_SECONDS;
+	const int64_t period = (int64_t)DEPARTURES_DAYS * DAY_SECONDS;
+	int64_t age = now - a->row->follower_came;
+
+	/* Expunges that a wrong clock left unrecorded would be missing after its correction. */
+	return a->row->followed != 0 && (age < period || age - expiry_lag(period) < period);
 }
 
 bool mailbox_is_followed(const struct mailbox *m, int64_t now)

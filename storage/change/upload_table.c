@@ -180,7 +180,7 @@ void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g)
 }
 
 struct aging {
-	int64_t limit;
+	int64_t limit, lag;
 	int64_t earliest; /* of the times that stay */
 };
 
@@ -191,10 +191,15 @@ static bool has_expired(struct aging *a, int64_t when)
 	return when < a->limit;
 }
 
-static gboolean is_old(gpointer key, gpointer value, gpointer aging)
+static gboolean is_old(gpointer key, gpointer value, gpointer data)
 {
+	const struct open_upload *u = value;
+	struct aging *aging = data;
+
 	(void)key;
-	return has_expired(aging, ((const struct open_upload *)value)->when);
+	if (!u->is_finished && u->when < aging->limit && u->when >= aging->limit - aging->lag)
+		return has_expired(aging, aging->limit); /* It stays until the next scan. */
+	return has_expired(aging, u->when);
 }
 
 static gboolean is_quiet(gpointer account, gpointer last, gpointer aging)
@@ -203,9 +208,9 @@ static gboolean is_quiet(gpointer account, gpointer last, gpointer aging)
 	return has_expired(aging, *(const int64_t *)last);
 }
 
-void upload_table_age(struct upload_table *t, int64_t when)
+void upload_table_age(struct upload_table *t, int64_t when, int64_t lag)
 {
-	struct aging aging = { when, INT64_MAX };
+	struct aging aging = { when, lag, INT64_MAX };
 
 	if (when <= t->earliest)
 		return;

@@ -39,8 +39,10 @@ enum upload_use upload_table_use(const struct upload_table *t, guid g);
 int64_t upload_table_last_stored(const struct upload_table *t, guid g);
 /* Its chunks are gone. Accepts bytes that are no guid. */
 void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g);
-/* Forget uploads that were not touched since `when` (unix seconds); the collector takes them. */
-void upload_table_age(struct upload_table *t, int64_t when);
+/* Forget uploads that were not touched since `when` (unix seconds); the collector takes them.
+ * Unfinished ones get `lag` more seconds (expiry_clock.h). The others do not, because a lag can
+ * last long, and every recent message takes memory here. */
+void upload_table_age(struct upload_table *t, int64_t when, int64_t lag);
 /* Likewise, but only those of UPLOAD_OF_UNKNOWN. */
 void upload_table_age_unknown(struct upload_table *t, int64_t when);
 

@@ -2,6 +2,7 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/expiry_clock.h"
 #include "storage/base/hash_key.h"
 #include "storage/base/logfmt.h"
 #include "storage/packer/pack_private.h"
@@ -350,7 +351,7 @@ static void notice_changed_stores(struct pack_job *j)
 	j->must_inspect = j->must_inspect || j->status.store_count > 0;
 }
 
-/* CP7: the wall clock only places the first round of a leader. */
+/* CP7: the expiry clock only places the first round of a leader. */
 static int begin(struct pack_job *j)
 {
 	int rc = pack_refresh_status(j);
@@ -358,7 +359,8 @@ static int begin(struct pack_job *j)
 	if (rc < 0)
 		return rc;
 	/* The row's time is rounded down to a second. */
-	int64_t elapsed_seconds = clock_real_seconds() - j->status.round_time - 1;
+	int64_t period = (int64_t)(j->settings.round_ms / 1000);
+	int64_t elapsed_seconds = expiry_cutoff(period) + period - j->status.round_time - 1;
 
 	j->round_ms = (int64_t)clock_boot_ms() - MAX(elapsed_seconds, 0) * 1000;
 	j->must_inspect =

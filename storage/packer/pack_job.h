@@ -45,7 +45,7 @@
  *        then at doubling intervals, without a new round.
  *   CP7  Expiry counts committed rounds. A pack expires when it has been dead for cold.keep full
  *        rounds, and none of that many recent rounds, and at least seven, has found an unknown
- *        object. So a deposed leader cannot advance expiry, and a clock jump gains one day. A
+ *        object. So a deposed leader cannot advance expiry, and neither can a clock jump. A
  *        restored cluster and its original see each other's heartbeats as unknown objects, so
  *        neither deletes. While a store that has shown unknown objects cannot be listed, rounds do
  *        not count. An id that the partition has written to any store is never unknown, so renaming

@@ -195,13 +195,14 @@ static int directory_changed(struct cut *c, const Tm__DirectoryChanged *r)
 
 static int history_forgotten(struct cut *c, const Tm__HistoryForgotten *r)
 {
+	int64_t now = r->expiry_time != 0 ? r->expiry_time : c->when;
 	int rc = cut_history_forgotten(c, r);
 
 	if (rc == OK)
 		rc = cut_flagging_forgotten(c, r);
 	if (rc == OK)
-		rc = cut_receipts_forgotten(c, (account_id){ r->account });
-	return rc < 0 ? rc : cut_departures_forgotten(c, r->account);
+		rc = cut_receipts_forgotten(c, (account_id){ r->account }, now);
+	return rc < 0 ? rc : cut_departures_forgotten(c, r->account, now);
 }
 
 /* ---- the cut ---- */

@@ -95,10 +95,10 @@ static void put_sum(struct cut *c, uint64_t account, const Tm__DepartureRow *sum
 		    cut_pack(c, &sum->base));
 }
 
-int cut_departures_forgotten(struct cut *c, uint64_t account)
+int cut_departures_forgotten(struct cut *c, uint64_t account, int64_t now)
 {
 	Tm__DepartureRow *sum;
-	int64_t before = c->when - DEPARTURES_DAYS * DAY_SECONDS;
+	int64_t before = now - DEPARTURES_DAYS * DAY_SECONDS;
 	int rc = read_sum(c, account, &sum);
 
 	if (rc < 0 || sum->bytes == 0 || sum->oldest >= before)

@@ -138,7 +138,7 @@ void cut_history_noted(struct cut *c, const Tm__HistoryNoted *r);
 
 int cut_receipt_noted(struct cut *c, const Tm__ReceiptNoted *r);
 /* Deletes the account's expired receipts. */
-int cut_receipts_forgotten(struct cut *c, account_id a);
+int cut_receipts_forgotten(struct cut *c, account_id a, int64_t now);
 
 /* ---- cut_audit.c ---- */
 
@@ -181,7 +181,7 @@ int cut_departures_hidden(struct cut *c, const Tm__FlagsChanged *r);
 int cut_departures_mailbox(struct cut *c, const Tm__MailboxDeleted *r);
 /* Before the rows of its messages go. */
 int cut_departures_purged(struct cut *c, const Tm__MailboxPurged *r);
-int cut_departures_forgotten(struct cut *c, uint64_t account);
+int cut_departures_forgotten(struct cut *c, uint64_t account, int64_t now);
 
 /* ---- bodies ---- */
 

@@ -38,13 +38,13 @@ static void put_receipt_row(struct cut *c, account_id a, uint64_t key, struct re
 		    receipt_row_put(bytes, row));
 }
 
-static int64_t expiry_time(const struct cut *c)
+static int64_t oldest_retained(int64_t now)
 {
-	return c->when - (int64_t)RECEIPT_DAYS * DAY_SECONDS;
+	return now - (int64_t)RECEIPT_DAYS * DAY_SECONDS;
 }
 
 /* Deletes the expired receipts, and the oldest ones beyond `keep`. */
-static int trim_receipts(struct cut *c, account_id a, guint keep)
+static int trim_receipts(struct cut *c, account_id a, guint keep, int64_t now)
 {
 	const struct key_parts account = { .p = c->p, .table = TABLE_RECEIPT, .account = a };
 	GArray *found = g_array_new(FALSE, FALSE, sizeof(struct dated_key));
@@ -57,7 +57,7 @@ static int trim_receipts(struct cut *c, account_id a, guint keep)
 	for (guint i = 0; rc == OK && i < found->len; i++) {
 		const struct dated_key *one = &g_array_index(found, struct dated_key, i);
 
-		if (found->len - i <= keep && one->when >= expiry_time(c)) {
+		if (found->len - i <= keep && one->when >= oldest_retained(now)) {
 			put_receipt_row(c, a, 0, (struct receipt_row){ found->len - i, one->when });
 			break;
 		}
@@ -76,16 +76,16 @@ static int read_summary(struct cut *c, account_id a, struct receipt_row *ret)
 }
 
 /* Counts a receipt of the sample. */
-static int count_receipt(struct cut *c, account_id a)
+static int count_receipt(struct cut *c, account_id a, int64_t now)
 {
 	struct receipt_row summary;
 	int rc = read_summary(c, a, &summary);
 
 	if (rc < 0)
-		return rc == ERR_NOT_FOUND ? trim_receipts(c, a, RECEIPTS_MAX) : rc;
+		return rc == ERR_NOT_FOUND ? trim_receipts(c, a, RECEIPTS_MAX, now) : rc;
 	summary.value += RECEIPT_SAMPLING;
 	if (summary.value > RECEIPTS_MAX)
-		return trim_receipts(c, a, RECEIPTS_MAX / 2);
+		return trim_receipts(c, a, RECEIPTS_MAX / 2, now);
 	put_receipt_row(c, a, 0, summary);
 	return OK;
 }
@@ -93,19 +93,20 @@ static int count_receipt(struct cut *c, account_id a)
 int cut_receipt_noted(struct cut *c, const Tm__ReceiptNoted *r)
 {
 	const account_id a = { r->account };
+	int64_t now = r->expiry_time != 0 ? r->expiry_time : c->when;
 
 	if (r->receipt == NULL || r->receipt->key == 0)
 		return ERR_CORRUPT;
 	put_receipt_row(c, a, r->receipt->key, (struct receipt_row){ r->receipt->check, c->when });
-	return r->receipt->check % RECEIPT_SAMPLING == 0 ? count_receipt(c, a) : OK;
+	return r->receipt->check % RECEIPT_SAMPLING == 0 ? count_receipt(c, a, now) : OK;
 }
 
-int cut_receipts_forgotten(struct cut *c, account_id a)
+int cut_receipts_forgotten(struct cut *c, account_id a, int64_t now)
 {
 	struct receipt_row summary;
 	int rc = read_summary(c, a, &summary);
 
-	if (rc == ERR_NOT_FOUND || (rc == OK && summary.when < expiry_time(c)))
-		return trim_receipts(c, a, RECEIPTS_MAX);
+	if (rc == ERR_NOT_FOUND || (rc == OK && summary.when < oldest_retained(now)))
+		return trim_receipts(c, a, RECEIPTS_MAX, now);
 	return rc;
 }

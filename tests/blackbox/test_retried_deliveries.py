@@ -156,9 +156,11 @@ def test_a_promoted_standby_has_the_receipts_of_its_snapshot_and_its_log() -> No
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(not with_hooks(), reason="needs a build for tests")
 def test_the_janitor_deletes_old_receipts(tmp_path: Path) -> None:
     clock = erasure.Clock(tmp_path)
-    server = Server(extra="partitions: 1\n", args=["--collect-after", "1"], env=clock.env).start()
+    server = Server(extra="partitions: 1\n", args=["--collect-after", "1"],
+                    env={**clock.env, "TIDEMARK_TRUST_CLOCK": "1"}).start()
     try:
         server.admin.add("joe", "pw")
         for days in 0, 4.9:

@@ -156,14 +156,12 @@ class Run:
     def heal(self, lost):
         """Restores lost bodies from the backup that preceded the damage. That backup must not
         expire, although a later one exists."""
-        vault, clock = self.path("vault"), erasure.Clock(self.folder)
+        vault = self.path("vault")
         replace(vault, self.site.vault)
-        clock.set_ahead(3)
-        run_tool("backup", "--admin", address(self.site.admin), "--to", vault, "--keep", 1,
-                 env=clock.env)
+        run_tool("backup", "--admin", address(self.site.admin), "--to", vault, "--keep", "0.001s")
         done = run_tool("restore", *self.site.accounts, "--heal", "--from", vault,
                         "--admin", address(self.site.admin),
-                        "--server", "127.0.0.1:%d" % self.site.port, env=clock.env)
+                        "--server", "127.0.0.1:%d" % self.site.port)
         assert done.returncode == 0, done.stderr
         assert not self.read(), "success, but %s are not healed: %s" % (lost, done.stderr)
         for account in self.site.accounts:

@@ -119,7 +119,7 @@ ROWS = [
         overrides={"older": "The tests have only one address."}),
     Row("covered", ("covered",), one_node=CLUSTER_ONLY),
 
-    Row("progress", ("scrub", "copied", "erasure", "erasure-partitions")),
+    Row("progress", ("scrub", "copied", "erasure", "erasure-partitions", "clock")),
     Row("constants", ("state/IDENTITY", "state/OPTIONS-*", "words/IDENTITY", "words/OPTIONS-*",
                       "secret", "admin-token", "lock", "reserve", "backup-directories"),
         overrides={"older": "An older copy has the same meaning."}),

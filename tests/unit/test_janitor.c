@@ -2,6 +2,7 @@
 #include "tests/unit/await.h"
 #include "tests/unit/node_fixture.h"
 
+#include "storage/base/expiry_clock.h"
 #include "storage/state/store.h"
 
 #include <time.h>
@@ -281,6 +282,37 @@ START_TEST(results_expire)
 }
 END_TEST
 
+/* Works like a peer that keeps reporting a clock that is an hour behind, for the next hour. */
+static void distrust_the_clock(void)
+{
+	struct clock_history history;
+	struct clock_sample now = expiry_clock_history(&history);
+	struct clock_sample later = { now.uptime + 3600, now.time + 3600 };
+	struct buf saved = { 0 };
+
+	clock_history_init(&history, now);
+	clock_history_note_peer(&history, later, now.time);
+	clock_history_put(&history, now, &saved);
+	ck_assert(expiry_clock_start(buf_span(&saved)));
+	buf_free(&saved);
+}
+
+START_TEST(results_and_uploads_stay_while_a_peer_is_behind)
+{
+	distrust_the_clock();
+	setup_with(false, quick);
+	create_account();
+	put_chunks();
+	wait_for(chunks_are_flushed);
+	let_time_pass(2500, "they are older than their periods");
+	ck_assert(chunks_are_flushed());
+	ck_assert_uint_eq(look().results, 1);
+	ck_assert(expiry_clock_start(span_str("")));
+	wait_for(no_results_are_left);
+	teardown();
+}
+END_TEST
+
 START_TEST(young_things_stay)
 {
 	setup_with(false, patient);
@@ -306,6 +338,7 @@ int main(void)
 	tcase_add_test(t, a_body_in_use_stays);
 	tcase_add_test(t, a_large_mailbox_goes_in_slices);
 	tcase_add_test(t, results_expire);
+	tcase_add_test(t, results_and_uploads_stay_while_a_peer_is_behind);
 	tcase_add_test(t, young_things_stay);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);

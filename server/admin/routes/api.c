@@ -670,9 +670,11 @@ static const struct operation operations[] = {
 		     "all reachable nodes.",
 	  .body = "node:integer", .status = 202, .faults = "404 503" },
 	{ "GET", "/copy", copy_get,
-	  .summary = "Get the state of the copy of the data directory that `tidemark backup` uses.",
+	  .summary = "Get the state of the copy of the data directory that `tidemark backup` uses. "
+		     "`clocks` has the current `time` of each clock that the node has seen, `age` "
+		     "seconds ago.",
 	  .answer = "state*:none|in-work|ready|failed directory*:string error*:string "
-		    "uidvalidity*:integer after*:string" },
+		    "uidvalidity*:integer after*:string clocks*:[object]" },
 	{ "POST", "/copy", copy_post, .audit_flags = AUDIT_NEVER,
 	  .summary = "Start making a copy of the data directory.", .status = 202,
 	  .faults = "409 503" },

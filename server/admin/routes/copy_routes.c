@@ -1,6 +1,7 @@
 #include "server/admin/routes/copy_routes.h"
 
 #include "storage/base/err.h"
+#include "storage/base/expiry_clock.h"
 
 #include <string.h>
 
@@ -42,10 +43,28 @@ void copy_put(struct account_routes *a, struct request *r)
 	json_decref(j);
 }
 
+/* The tools apply EC1 to the expiry of backups. */
+static json_t *clocks_json(void)
+{
+	struct clock_history h;
+	struct clock_sample now = expiry_clock_history(&h);
+	json_t *clocks = json_pack("[{s:I, s:i}]", "time", (json_int_t)now.time, "age", 0);
+
+	for (const struct clock_reading *r = h.readings; r < h.readings + h.count; r++)
+		(void)json_array_append_new(clocks,
+					    json_pack("{s:I, s:I}", "time",
+						      (json_int_t)(now.uptime + r->offset), "age",
+						      (json_int_t)(now.uptime - r->seen)));
+	return clocks;
+}
+
 void copy_get(struct account_routes *a, struct request *r)
 {
+	json_t *copy = r->options->copy_look(r->options->data);
+
 	(void)a;
-	request_json(r, HTTP_OK, r->options->copy_look(r->options->data));
+	(void)json_object_set_new(copy, "clocks", clocks_json());
+	request_json(r, HTTP_OK, copy);
 }
 
 void copy_post(struct account_routes *a, struct request *r)

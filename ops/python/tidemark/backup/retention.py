@@ -8,11 +8,11 @@ before the doubt then stay, and only the later ones expire, so the directory sto
 """
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field
 
 from tidemark.backup.audit import Audit, audit_of
 from tidemark.backup.checksums import INTACT, PACKED, UNVERIFIED, Body, find_bodies
+from tidemark.backup.expiry_clock import ExpiryClock
 from tidemark.backup.vault import Share
 from tidemark.backup.words import DAY_SECONDS
 
@@ -49,20 +49,20 @@ def find_holders(share: Share, audits: dict[int, Audit | None],
     return holders, left - {body for body, _ in packed}
 
 
-def expire(share: Share, keep_seconds: float) -> Expiry:
+def expire(share: Share, keep_seconds: float, clock: ExpiryClock) -> Expiry:
     """The newest backup is never deleted."""
-    now, times = time.time(), share.times()
-    expired = [at for at in times[:-1] if at < now - keep_seconds]
+    cutoff, times = clock.cutoff(keep_seconds), share.times()
+    expired = [at for at in times[:-1] if at < cutoff]
     if not expired:
         return Expiry()
     audits = {at: audit_of(share, at) for at in times}
     lacking = {at: audit.bodies() for at, audit in audits.items() if audit is not None}
     wanted = {body for at in lacking.keys() - expired for body in lacking[at]}
     holders, nowhere = find_holders(share, audits, wanted)
-    if nowhere.difference(*(lacking[at] for at in lacking if at < now - GRACE_SECONDS)):
+    if nowhere.difference(*(lacking[at] for at in lacking if at < clock.cutoff(GRACE_SECONDS))):
         return Expiry()
     doubts = {at: audit.doubt for at, audit in audits.items() if audit is not None and audit.doubt}
     doubt = next((doubts[at] for at in times[:-DOUBT_BACKUPS - 1:-1] if at in doubts), "")
     earlier = set(expired) - doubts.keys() if doubt else set()
-    return Expiry(share.remove_before(now - keep_seconds, holders | earlier),
+    return Expiry(share.remove_before(cutoff, holders | earlier),
                   [at for at in expired if at in holders], doubt if earlier else "")

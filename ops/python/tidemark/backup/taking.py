@@ -18,6 +18,7 @@ from tidemark.backup.abandoned import record_directory
 from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
 from tidemark.backup.cold_faults import store_doubt
 from tidemark.backup.coverage import save_lacking
+from tidemark.backup.expiry_clock import ExpiryClock
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.retention import Expiry, expire
 from tidemark.backup.unpack import remove_unclaimed
@@ -217,7 +218,7 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
         record_directory(os.path.dirname(copy.path), vault)
         # What is damaged now may be whole in the old ones.
         may_expire = keep and not copy.state.trouble and audit.names_all_losses()
-        expiry = expire(share, keep) if may_expire else Expiry()
+        expiry = expire(share, keep, ExpiryClock(copy.admin)) if may_expire else Expiry()
         if taking.damaged:
             with suppress(Trouble):
                 share.sweep()  # deletes the second copies that were damaged too

@@ -13,6 +13,7 @@ import time
 
 from tidemark.admin import Admin, AdminError
 from tidemark.backup.audit import audit_of
+from tidemark.backup.expiry_clock import ExpiryClock
 from tidemark.backup.vault import BAD, Run, Share, Vault, write_text
 from tidemark.backup.words import DAY_SECONDS, time_text
 from tidemark.machine import data_says, read, write_for_server
@@ -84,10 +85,10 @@ def flaw_of(share: Share, run: Run, sizes: dict[str, int]) -> str:
     return "holds no partition" if run.missing >= run.partitions else ""
 
 
-def prune(restic: Restic, new: str, tags: list[str], keep_seconds: float) -> int:
+def prune(restic: Restic, new: str, tags: list[str], cutoff: float) -> int:
     """Returns how many snapshots were deleted."""
     def is_expired(s: Snapshot) -> bool:
-        return s.time < time.time() - keep_seconds and not s.id.startswith(new)
+        return s.time < cutoff and not s.id.startswith(new)
     expired = list(filter(is_expired, restic.snapshots()))
     own = [s for s in expired if set(tags) <= set(s.tags)]
     if own:
@@ -131,7 +132,8 @@ def copy(env_file: str, vault: Vault, admin: Admin, keep_seconds: float) -> int:
         reason = "there is no backup of the last 24 hours"
     if reason:
         complain("no snapshots are deleted, because " + reason)
-    removed = 0 if reason else prune(restic, snapshot, tags, keep_seconds)
+    removed = 0 if reason else prune(restic, snapshot, tags,
+                                     ExpiryClock(admin).cutoff(keep_seconds))
     print_result({"snapshot": snapshot[:8], "time": run.time, "complete": not flaw,
                   "removed": removed}, REPORTED)
     return 1 if reason else 0
