@@ -62,6 +62,14 @@ static struct lookup_session *lookup_session_of(void *data)
 
 /* ---- answers ---- */
 
+static bool is_one_line(struct span text)
+{
+	for (size_t i = 0; i < text.bytes; i++)
+		if (text.at[i] == '\0' || text.at[i] == '\r' || text.at[i] == '\n')
+			return false;
+	return true;
+}
+
 /* The session may be gone afterwards. */
 static void answer_lookup(struct lookup_session *s, enum mta_outcome outcome, struct span text)
 {
@@ -72,6 +80,11 @@ static void answer_lookup(struct lookup_session *s, enum mta_outcome outcome, st
 	struct buf *out = dialog_out(&s->dialog);
 
 	assert(words[outcome] != NULL);
+	/* Some maps repeat their key, which is no address then. */
+	if (outcome == MTA_ACCEPTED && !is_one_line(text)) {
+		outcome = MTA_REFUSED;
+		text = span_str("");
+	}
 	if (strlen(words[outcome]) + text.bytes > ANSWER_MAX_BYTES) {
 		outcome = MTA_UNAVAILABLE;
 		text = span_str("the result is too long");

@@ -145,6 +145,8 @@ def test_a_temporary_failure_closes_the_connection():
     ("domains", "example.org", "OK example.org"), ("domains", "SHOP.example", "OK SHOP.example"),
     ("domains", "unlisted.example", MISSING), ("domains", "", MISSING),
     ("domains", "joe@example.org", MISSING), ("domains", "a\0b", MISSING),
+    ("hosted", "x@example.org", "OK x@example.org"), ("hosted", "x\0y@example.org", MISSING),
+    ("hosted", '"x\r\ny"@example.org', MISSING),
     ("mailboxes", "Joe+x@example.org", "OK joe"), ("mailboxes", '"joe"@example.org', "OK joe"),
     ("mailboxes", "joe@shop.example", MISSING), ("mailboxes", "eve@unlisted.example", MISSING),
     ("mailboxes", "joe", MISSING), ("mailboxes", "@all.example", MISSING),
