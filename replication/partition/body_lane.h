@@ -3,7 +3,8 @@
  *
  * The entry goes over the bulk lane, encrypted from where it is in memory. A replica on the node
  * that has uploaded the chunk gets the entry without the chunk, and takes that from sent_chunks.h.
- * If it cannot, the Append is lost, and the leader repeats it with the chunk.
+ * If it cannot, it drops the Append and refuses the next one, at the latest the leader's question
+ * (R23). The leader then resends the entry with the chunk.
  *
  * A PEER_BODY_APPEND, big-endian:
  * flags (1) | the entry's version (8) | bulk_sum() of its chunk (8) | bytes before the chunk (4) |
@@ -13,9 +14,9 @@
  * If the chunk is omitted, its guid (16) and number (4) take its place in the entry.
  *
  *   N8  A chunk travels on the bulk lane, both to the leader and from it. The partition's other
- *       entries follow on that lane until the replica has caught up, so that they do not overtake
- *       the chunk. One that arrives out of order anyway is rejected as usual (R2). An upload has up
- *       to 4 MiB in flight, or 1 MiB if the network is slow or the loop is busy.
+ *       Appends, including questions, follow on that lane until the replica has caught up, so that
+ *       they do not overtake the chunk. One that arrives out of order anyway is rejected as usual (R2). An upload has up
+ *       to 4 MiB unanswered, or 1 MiB if the network is slow or the loop is busy.
  *
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_BODY_LANE_H

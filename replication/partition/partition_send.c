@@ -117,7 +117,8 @@ static void put_chunk(struct partition *p, const struct replica_peer *peer,
 	post(p, LANE_BULK, body_lane_put(m, p->id, is_held ? &id : NULL, op != NULL && op->more));
 }
 
-/* A chunk travels alone, so this may lower m->count. */
+/* A chunk travels alone, so this may lower m->count. A question (R23) takes the lane of the entries
+ * that it asks about, and so arrives after them. */
 static void put_append(struct partition *p, struct replica_message *m)
 {
 	unsigned i = peer_index(p, m->to);
@@ -193,6 +194,26 @@ static void fetch_run(struct job *job, unsigned worker)
 	inbox_force_one(loop_inbox(p->owner->loop), &f->message);
 }
 
+/* Returns true if the entries of this Append are the next that its peer needs, and no earlier ones
+ * are in flight. A peer thus gets one frame of the log for each Ack. */
+static bool is_awaited(const struct partition *p, const struct replica_message *m)
+{
+	unsigned i = peer_index(p, m->to);
+
+	if (i == p->replica.peer_count)
+		return false;
+	const struct replica_peer *peer = &p->replica.peers[i];
+
+	return m->prev.seq.v == (peer->probing ? peer->sent.v : peer->acked.v);
+}
+
+static void report_sent(struct partition *p, const struct replica_message *m)
+{
+	partition_step(p, &(struct replica_input){ .kind = INPUT_SENT,
+						   .node = m->to,
+						   .seq = { m->prev.seq.v + m->count } });
+}
+
 /* What was read may have been cut meanwhile, but only if we lead no more, or in a newer version. */
 static void fetch_deliver(struct message *message, void *receiver)
 {
@@ -202,10 +223,12 @@ static void fetch_deliver(struct message *message, void *receiver)
 
 	(void)receiver;
 	if (replica_leads(&p->replica) && p->replica.adopted == f->append.config.version &&
-	    f->count > 0 && f->entries[0]->seq.v == f->append.prev.seq.v + 1) {
+	    f->count > 0 && f->entries[0]->seq.v == f->append.prev.seq.v + 1 &&
+	    is_awaited(p, &f->append)) {
 		f->append.entries = f->entries;
 		f->append.count = replica_wire_fit(f->entries, f->count);
 		put_append(p, &f->append);
+		report_sent(p, &f->append);
 	}
 	fetch_free(f);
 }
@@ -249,16 +272,12 @@ static void send_append(struct partition *p, const struct replica_message *m)
 
 	append.count = from_tail(p, m, entries);
 	append.entries = entries;
-	if (append.count == 0 && m->up_to.v > m->prev.seq.v)
-		fetch(p, m);
-	else
+	if (append.count > 0 || m->up_to.v == m->prev.seq.v)
 		put_append(p, &append);
+	else if (is_awaited(p, m))
+		fetch(p, m);
 	if (m->prev.seq.v + append.count < m->up_to.v)
-		partition_step(p, &(struct replica_input){
-					  .kind = INPUT_SENT,
-					  .node = m->to,
-					  .seq = { m->prev.seq.v + append.count },
-				  });
+		report_sent(p, &append);
 }
 
 void partition_send(struct partition *p, const struct replica_message *m)

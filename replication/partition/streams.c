@@ -66,7 +66,7 @@ static void flush_stream(struct streams *s, struct stream *stream)
 	}
 	m->message.deliver = deliver_passed_on;
 	if (loop_send(o->loop, loop_inbox(o->node->loops[stream->loop]), &m->message) != OK)
-		transport_message_free(m); /* the leader repeats its Appends (N2) */
+		transport_message_free(m); /* the leader notices the loss (R23) */
 }
 
 static void flush_all(struct loop_deferred *d)

@@ -9,8 +9,8 @@
  *
  *   R19  Every partition keeps its own log, and R1 to R3 apply to each item as to a separate
  *        message. An Append is steady if its receiver has acknowledged an entry in the current
- *        version, has rejected none since, and has not owed an answer for 0.2 s. An unanswered
- *        Append is therefore repeated with the configuration, which a restarted follower may need
+ *        version, has rejected none since, and has not owed an answer for 0.2 s. A question
+ *        (R23) therefore carries the configuration, which a restarted follower may need
  *        (R9). An Ack is steady unless it reports a damaged log (R11) or one that is longer than
  *        the leader's (R9). A replica ignores an item with a higher version than its own, because
  *        it cannot adopt a configuration from it.

@@ -1,11 +1,11 @@
-/* replica.h: one partition's part in the replication protocol (R1 to R22), pure: no threads, clock,
+/* replica.h: one partition's part in the replication protocol (R1 to R23), pure: no threads, clock,
  * sockets or disk. Whoever drives it (replication/partition/partition_replica.c; tests/sim) hands
  * in one thing that happened (struct replica_input), and carries out what stands in struct
  * replica_out afterwards, in the order of its fields.
  *
  * Where the rules stand, each marked by its name:
  *	replica.c           start, the dispatch, adopting, R8, R9
- *	replica_leader.c    R1, R3, R4, R5 (from the swap on), R12 to R17, R21
+ *	replica_leader.c    R1, R3, R4, R5 (from the swap on), R12 to R17, R21, R23
  *	replica_follower.c  R2, R3 (a member learns what is committed), R5 (until the swap)
  *	replica_swap.c      R6
  *	replica_join.c      R7, R10, R11
@@ -91,7 +91,7 @@ enum replica_input_kind {
 	INPUT_SWAPPED,       /* config: our swap has succeeded */
 	INPUT_SWAP_OPEN,     /* the coordinator does not know yet; told for the record (R6) */
 	INPUT_PROPOSE,       /* replica_may_propose() */
-	INPUT_SENT,          /* node, seq: the Append to it took only entries up to seq */
+	INPUT_SENT,          /* node, seq: the entries that were sent to it end at seq */
 	INPUT_HAND_OVER,     /* node: make it the leader (R10) */
 	INPUT_TAKE_ON,       /* node: make it a learner (R7) */
 	INPUT_LEAVE_OUT,     /* node: a planned swap-out of a follower or a learner */
@@ -197,8 +197,10 @@ struct replica_peer {
 	log_seq sent; /* entries up to here are on their way */
 	log_seq told; /* the committed seq it was last told */
 	uint64_t sent_ms;
-	uint64_t waiting_ms; /* R4: since when an Append is unanswered; 0: none is */
+	uint64_t asked_ms;   /* R23: when it was last sent a question or a probe */
+	uint64_t waiting_ms; /* R4: since when it has made no progress; 0: it owes nothing */
 	bool spared;         /* ... and this node was away itself, so it was given longer */
+	bool stalls;         /* R7: its last answer showed no progress */
 	bool met;            /* it has answered something since it was taken on */
 	bool far;            /* R7: the log does not reach back to what it has */
 };

@@ -82,10 +82,12 @@ static bool is_near(const struct replica *r, const struct replica_peer *p)
 	return p->acked.v + REPLICA_JOIN_LAG_ENTRIES >= r->log.last.v;
 }
 
+/* A learner that answers questions but receives no entries would only delay the commits. */
 static void make_provisional(struct replica *r, struct replica_peer *p)
 {
 	if (!p->provisional && may_grow(r))
-		p->provisional = is_near(r, p);
+		p->provisional =
+			is_near(r, p) && (!p->stalls || mistake_active("stalled-learner-counts"));
 }
 
 /* R7: it has everything: it becomes a follower. Until the swap is settled it stays provisional. */

@@ -1,5 +1,6 @@
 /* replica_leader.c: what a leader does: propose and send (R1), commit (R3), give up followers (R4),
- * recover (R5), keep still when too few are left (R12), and notice restarts (R21). */
+ * recover (R5), keep still when too few are left (R12), notice restarts (R21), and find out what
+ * was lost (R23). */
 #include "replication/replica/replica_parts.h"
 
 #include <string.h>
@@ -79,6 +80,13 @@ static void pump(struct replica *r, struct replica_peer *p, struct replica_out *
 		append(r, p, end, out);
 }
 
+/* R1: a peer that lags is sent more for each Ack. New entries must not speed that up without bound,
+ * because one small change would release a whole chunk. */
+static bool is_catching_up(const struct replica *r, const struct replica_peer *p)
+{
+	return p->sent.v + 1 < r->log.last.v && p->sent.v >= p->acked.v + REPLICA_CATCH_UP_ENTRIES;
+}
+
 /* R1: the next seq, in the leader's own version; to its log and to all others at the same time. */
 void leader_propose(struct replica *r, struct replica_out *out)
 {
@@ -89,14 +97,16 @@ void leader_propose(struct replica *r, struct replica_out *out)
 	if (mistake_active("leaders-disk-not-waited-for"))
 		r->durable = r->log.last;
 	for (unsigned i = 0; i < r->peer_count; i++)
-		pump(r, &r->peers[i], out);
+		if (!is_catching_up(r, &r->peers[i]))
+			pump(r, &r->peers[i], out);
 }
 
 void leader_on_sent(struct replica *r, node_id node, log_seq seq)
 {
 	struct replica_peer *p = leader_peer(r, node);
 
-	if (p != NULL && !p->probing && seq.v < p->sent.v && seq.v >= p->acked.v)
+	assert(seq.v <= r->log.last.v);
+	if (p != NULL && !p->probing && seq.v >= p->acked.v)
 		p->sent = seq;
 }
 
@@ -127,8 +137,10 @@ static bool reaches_back_to(const struct replica *r, log_seq seq, uint64_t versi
 
 static void probe(struct replica *r, struct replica_peer *p, struct replica_out *out)
 {
-	if (replica_speaks(r))
-		append(r, p, window_end(r, p), out);
+	if (!replica_speaks(r))
+		return;
+	p->asked_ms = r->now_ms;
+	append(r, p, window_end(r, p), out);
 }
 
 /* An answer to something else than the last probe, or to what has been verified since, is old. */
@@ -187,6 +199,12 @@ static bool shows_more(const struct replica *r, const struct replica_peer *p,
 	return later || (same && m->end.seq.v > last.seq.v);
 }
 
+static void stop_waiting(struct replica_peer *p)
+{
+	p->waiting_ms = 0;
+	p->spared = false;
+}
+
 void leader_on_refuse(struct replica *r, const struct replica_message *m, bool prefers_snapshot,
 		      struct replica_out *out)
 {
@@ -194,8 +212,10 @@ void leader_on_refuse(struct replica *r, const struct replica_message *m, bool p
 
 	if (!replica_leads(r) || p == NULL || m->config.version != r->adopted)
 		return;
-	p->waiting_ms = 0;
-	p->spared = false;
+	/* R4: once the common entry is known, a refusal only reports that entries were lost. */
+	if (!p->answered || m->damaged || mistake_active("any-answer-is-progress"))
+		stop_waiting(p);
+	p->stalls = true;
 	p->met = true;
 	if (m->damaged && !p->learner) {
 		r->compared = r->compared || !shows_more(r, p, m); /* R20 */
@@ -272,6 +292,15 @@ static void commit(struct replica *r, struct replica_out *out)
 		out);
 }
 
+/* R4: returns true if the peer has received entries, or lacks none. Its first Ack shows that too,
+ * unless it only confirms the common entry after a refusal. */
+static bool shows_progress(const struct replica *r, const struct replica_peer *p, log_seq verified)
+{
+	if (verified.v == r->log.last.v || mistake_active("any-answer-is-progress"))
+		return true;
+	return p->answered ? verified.v > p->acked.v : !p->stalls || verified.v > p->sent.v;
+}
+
 /* R3: only Acks of the current version count. */
 void leader_on_ack(struct replica *r, const struct replica_message *m, struct replica_out *out)
 {
@@ -288,20 +317,22 @@ void leader_on_ack(struct replica *r, const struct replica_message *m, struct re
 	    damage_on_outdone(r, m, out))
 		return;
 	r->compared = r->compared || (!p->learner && m->verified.v == r->log.last.v); /* R20 */
+	p->stalls = !shows_progress(r, p, m->verified);
 	p->answered = true;
 	p->far = false;
 	p->probing = false;
-	p->waiting_ms = 0;
-	p->spared = false;
+	if (!p->stalls)
+		stop_waiting(p);
 	if (m->verified.v > p->acked.v)
 		p->acked = m->verified;
 	if (p->sent.v < p->acked.v)
 		p->sent = p->acked;
-	if (p->sent.v > p->acked.v)
+	if (p->sent.v > p->acked.v && p->waiting_ms == 0)
 		p->waiting_ms = r->now_ms;
 	join_on_ack(r, p, m, out); /* R7 */
 	leader_advance(r, out);
-	pump(r, p, out);
+	if (!p->stalls || p->sent.v == p->acked.v) /* R23: questions must not add to the traffic */
+		pump(r, p, out);
 }
 
 /* ---- R4: lost followers ---- */
@@ -325,6 +356,7 @@ void leader_was_away(struct replica *r)
 			continue;
 		p->spared = true;
 		p->waiting_ms = latest_ms;
+		p->asked_ms = 0;
 	}
 }
 
@@ -701,21 +733,42 @@ bool replica_is_deaf(const struct replica *r, node_id node)
 
 /* ---- time ---- */
 
-/* Without the lease somebody promises nothing, and perhaps does nothing any more: it is asked, so
+/* R23: the pause between two questions grows with the wait. A peer that has yet to answer in this
+ * version may be starting, and delays the recovery. */
+static bool is_question_due(const struct replica *r, const struct replica_peer *p)
+{
+	if (p->waiting_ms == 0)
+		return r->now_ms >= p->sent_ms + REPLICA_REPEAT_MILLISECONDS;
+	uint64_t pause_ms = p->answered ? (r->now_ms - p->waiting_ms) / 4 : 0;
+
+	if (pause_ms < REPLICA_REPEAT_MILLISECONDS)
+		pause_ms = REPLICA_REPEAT_MILLISECONDS;
+	if (pause_ms > REPLICA_REPEAT_MAX_MILLISECONDS)
+		pause_ms = REPLICA_REPEAT_MAX_MILLISECONDS;
+	return r->now_ms >= p->waiting_ms + REPLICA_REPEAT_MILLISECONDS &&
+	       r->now_ms >= p->asked_ms + pause_ms;
+}
+
+/* R23: sends an Append without entries, which the peer refuses if it lacks any that were sent.
+ *
+ * Without the lease somebody promises nothing, and perhaps does nothing any more: it is asked, so
  * that it can be found lost (R4). Whoever owes an answer is asked until it gives one: it counts as
  * lost meanwhile, also when it is back. */
-static void repeat(struct replica *r, struct replica_peer *p, struct replica_out *out)
+static void send_question(struct replica *r, struct replica_peer *p, struct replica_out *out)
 {
 	bool waits = !p->answered || p->acked.v < r->log.last.v || p->waiting_ms != 0 ||
 		     lease_is_over(r->leased_ms, r->now_ms);
 
-	if (r->now_ms < p->sent_ms + REPLICA_REPEAT_MILLISECONDS || !replica_speaks(r))
+	if (!is_question_due(r, p) || !replica_speaks(r))
 		return;
 	if (!waits && p->told.v >= r->committed.v)
 		return; /* an idle partition costs nothing */
-	if (!p->probing)
+	bool is_blind = mistake_active("blind-repeat");
+
+	if (is_blind && !p->probing)
 		p->sent = p->acked;
-	append(r, p, window_end(r, p), out);
+	p->asked_ms = r->now_ms;
+	append(r, p, is_blind ? window_end(r, p) : p->sent, out);
 }
 
 /* R8: a leader that is not promised anything any more may have been deposed without hearing it. */
@@ -762,7 +815,7 @@ void leader_tick(struct replica *r, const struct replica_input *in, struct repli
 {
 	for (unsigned i = 0; i < r->peer_count; i++) {
 		notice_restart(r, &r->peers[i], in);
-		repeat(r, &r->peers[i], out);
+		send_question(r, &r->peers[i], out);
 	}
 	if (!replica_is_verified(r))
 		rollback_release(r, in, out);

@@ -360,7 +360,7 @@ enum {
 	TRANSPORT_QUEUES_MAX_BYTES = 64 * 1024 * 1024,     /* per channel */
 	TRANSPORT_CHANNELS_MAX = 32,                       /* of a lane */
 	TRANSPORT_SPREAD_PEERS_MAX = 16, /* with more peers, each of them uses one channel */
-	TRANSPORT_QUEUE_MAX_MILLISECONDS = 1000,
+	TRANSPORT_QUEUE_MAX_MILLISECONDS = 1000,         /* unless frames still arrive */
 	TRANSPORT_RECEIVED_MAX_BYTES = 64 * 1024 * 1024, /* per channel: delivered, not freed */
 	TRANSPORT_CLOSE_MILLISECONDS = 500,              /* to send what waits, at the end */
 	PEER_FRAME_MAX_BYTES = 6 * 1024 * 1024, /* of an op, a read or an answer, in pieces */
@@ -408,7 +408,8 @@ enum {
 	LEASE_MILLISECONDS = 700,                 /* what the leader makes of it, from sending it */
 	REPLICA_JITTER_MILLISECONDS = 300,        /* at most, between followers that suspect */
 	REPLICA_UNANSWERED_MILLISECONDS = 3000,   /* an Append; then its follower is lost */
-	REPLICA_REPEAT_MILLISECONDS = 200,        /* an Append without an answer */
+	REPLICA_REPEAT_MILLISECONDS = 200,        /* without progress; then a question, */
+	REPLICA_REPEAT_MAX_MILLISECONDS = 800,    /* ... and the longest pause between two */
 	REPLICA_DOUBTFUL_MILLISECONDS = 400,      /* a follower that may be about to be lost, too */
 	REPLICA_CUT_OFF_MILLISECONDS = 10 * 1000, /* who hears too few takes over only then */
 	REPLICA_ALONE_MILLISECONDS = 30 * 1000,   /* then a read-only configuration */
@@ -421,7 +422,8 @@ enum {
 	LOG_KEEP_MIN_BYTES = 512 * 1024,       /* ... of each at least */
 	LOG_KEEP_SECONDS = 24 * 3600,          /* ... but not of one where nothing happens */
 	REPLICA_WINDOW_ENTRIES = 256,          /* on their way to one follower */
-	REPLICA_JOIN_LAG_ENTRIES = 64,         /* a learner this near becomes provisional */
+	REPLICA_CATCH_UP_ENTRIES = 8,  /* ... and to one that lags, unless they fit one frame */
+	REPLICA_JOIN_LAG_ENTRIES = 64, /* a learner this near becomes provisional */
 
 	/* Snapshots for learners. */
 	SNAPSHOT_PIECE_BYTES = 128 * 1024,        /* of rows in one message */

@@ -105,15 +105,18 @@ const char *const mistake_names[] = {
 	"promise-while-taking-over",   /* leases: no exception for an open takeover */
 	"takeover-despite-promise",    /* R5: one that relented leads at once when it has won */
 	"claim-despite-promise",       /* leases, R9: an old swap makes a leader at once */
-	"stream-never-left",           /* R19: an unanswered Append is repeated in the stream */
-	"stream-commits-all",          /* R19: an item names the end of the log as committed */
-	"stream-renames-entries",      /* R19: older entries get the version of their item */
-	"removes-without-comparing",   /* R20: a restarted replica trusts its disk */
-	"grows-without-comparing",     /* R20: ... enough to add a member, which vouches for it */
-	"released-without-loss",       /* R20: the UIDVALIDITYs stay */
-	"restart-not-noticed",         /* R21: what a follower acknowledged before still counts */
-	"discards-silently",           /* R22: committed entries that the leader lacks */
-	"resumption-not-recorded",     /* R22: a snapshot replaces them unnoticed */
+	"blind-repeat",                /* R23: entries are resent although they may still arrive */
+	"any-answer-is-progress",      /* R4: an answer to a question restarts the timer */
+	"stalled-learner-counts", /* R7: a learner that receives no entries becomes provisional */
+	"stream-never-left",      /* R19: an unanswered Append is repeated in the stream */
+	"stream-commits-all",     /* R19: an item names the end of the log as committed */
+	"stream-renames-entries", /* R19: older entries get the version of their item */
+	"removes-without-comparing", /* R20: a restarted replica trusts its disk */
+	"grows-without-comparing",   /* R20: ... enough to add a member, which vouches for it */
+	"released-without-loss",     /* R20: the UIDVALIDITYs stay */
+	"restart-not-noticed",       /* R21: what a follower acknowledged before still counts */
+	"discards-silently",         /* R22: committed entries that the leader lacks */
+	"resumption-not-recorded",   /* R22: a snapshot replaces them unnoticed */
 
 	/* The server's (tests/soak/mistakes.py). */
 	"pop3-deletion-forgotten", /* QUIT succeeds without the expunge */

@@ -1,13 +1,14 @@
 /* sim_cluster.c: a cluster of real replicas in a simulated world (sim_cluster/world.h).
  *
  *	sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | --mistakes] [--measure] [--verbose]
- *	            [--pair]
+ *	            [--pair | --narrow]
  *
  * A seed is a whole life: 16 seconds of misfortunes, then calm, in which everything must become
  * available again. Says the first seed that finds something, and what. With --mistake it is the
  * other way round: exit 0 if the mistake is found. --mistakes prints the table of all. --measure
  * only counts how long clients wait while something is missing, and how often members change.
- * --pair simulates two nodes instead of three to five, mostly with min_insync 1. */
+ * --pair simulates two nodes instead of three to five, mostly with min_insync 1. --narrow
+ * simulates links that are full or lose entries, and no other faults (sim_cluster/narrow.c). */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/logfmt.h"
@@ -112,7 +113,7 @@ static void add(struct totals *t, const struct world *w)
 	t->slowest_seed = w->seed;
 }
 
-static bool is_pair;
+static bool is_pair, is_narrow;
 static bool measures; /* how long clients wait, and finds nothing wrong with it */
 
 /* Empty: nothing was found. */
@@ -125,6 +126,7 @@ static void run_seed(uint64_t seed, bool verbose, struct totals *t, char why[sta
 	w->seed = seed;
 	w->verbose = verbose;
 	w->is_pair = is_pair;
+	w->is_narrow = is_narrow;
 	w->measures = measures;
 	w->chatty = verbose && getenv("SIM_MESSAGES") != NULL;
 	world_run(w);
@@ -253,7 +255,7 @@ static int find_bugs(uint64_t from, uint64_t to, bool verbose)
 static int usage(void)
 {
 	fprintf(stderr, "usage: sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | "
-			"--mistakes] [--measure] [--verbose] [--pair]\n");
+			"--mistakes] [--measure] [--verbose] [--pair | --narrow]\n");
 	return 2;
 }
 
@@ -279,6 +281,8 @@ int main(int argc, char **argv)
 			measures = true;
 		} else if (strcmp(argv[i], "--pair") == 0) {
 			is_pair = true;
+		} else if (strcmp(argv[i], "--narrow") == 0) {
+			is_narrow = true;
 		} else if (strcmp(argv[i], "--verbose") == 0) {
 			verbose = true;
 		} else {

@@ -246,11 +246,29 @@ static void check_claim(struct world *w, const struct sim_node *n, const struct 
 			   old->id.v);
 }
 
+/* R21: a leader that hears of a restart no longer relies on the earlier acknowledgments. */
+static void check_restarts_noticed(struct world *w, struct sim_node *n)
+{
+	for (unsigned i = 0; i < n->r.peer_count; i++) {
+		const struct replica_peer *p = &n->r.peers[i];
+		uint64_t boot = n->hearts[p->node.v].peer_boot, before = n->ticked[p->node.v].boot;
+
+		if (n->ticked[p->node.v].version == n->r.adopted && before != 0 && boot != 0 &&
+		    boot != before && p->answered)
+			check_fail(w, "R21", "node %u relies on Acks from before node %u restarted",
+				   n->id.v, p->node.v);
+		n->ticked[p->node.v].boot = boot;
+		n->ticked[p->node.v].version = n->r.adopted;
+	}
+}
+
 void check_step(struct world *w, struct sim_node *n, const struct replica_input *in,
 		const struct replica_out *out)
 {
 	check_asked(w, n, out);
 	check_claim(w, n, out);
+	if (in->kind == INPUT_TICK && replica_leads(&n->r))
+		check_restarts_noticed(w, n);
 	if (in->kind == INPUT_MESSAGE)
 		check_lower(w, n, in->message, out);
 	if (out->write.cut && out->write.cut_to.seq.v < n->r.committed.v)

@@ -78,7 +78,7 @@ static void write_out(struct world *w, struct sim_node *n, const struct replica_
 static void put_entries(struct world *w, struct sim_node *n, struct event *e)
 {
 	struct replica_message *m = &e->message;
-	uint64_t room = sim_below(&w->random, w->frame + 1);
+	uint64_t room = w->is_narrow ? w->frame : sim_below(&w->random, w->frame + 1);
 	uint64_t count = m->up_to.v - m->prev.seq.v;
 
 	count = count < room ? count : room;
@@ -123,7 +123,8 @@ static void pass_through_stream(struct event *e)
 static void send_out(struct world *w, struct sim_node *n, const struct replica_message *m)
 {
 	log_seq taken = m->up_to;
-	struct event *e = net_event(w, EV_MESSAGE, n->id.v, m->to.v);
+	struct event *e =
+		w->is_narrow ? narrow_event(w, m) : net_event(w, EV_MESSAGE, n->id.v, m->to.v);
 
 	if (e == NULL)
 		return;
@@ -345,6 +346,8 @@ void node_on_tick(struct world *w, struct sim_node *n)
 	in.kind = INPUT_TICK;
 	node_step(w, n, &in);
 	place_tick(w, n);
+	if (w->is_narrow)
+		narrow_check(w);
 	/* A copy that the configuration does not name may be dropped at any time. */
 	if (!w->calm && (w->rolls_back ? w->seed % 16 == 1 && w->etcd.follower_count >= 2
 				       : !w->patient && per_mille(w, 50)))

@@ -110,7 +110,7 @@ void service_on_request(struct world *w, struct sim_node *n, const struct event 
 		return;
 	}
 	if (e->op.op.kind == OP_CHUNK) {
-		if (replica_may_propose(&n->r))
+		if (replica_may_propose(&n->r) && narrow_admits(w, n))
 			propose(w, n, &(struct change){ .op = e->op.op }, 1);
 		return;
 	}

@@ -276,6 +276,8 @@ static void found(struct world *w)
 {
 	w->node_count = 3 + (unsigned)sim_below(&w->random, 3);
 	choose_kind(w);
+	if (w->is_narrow)
+		narrow_plan(w);
 	w->written = calloc(KEYS, sizeof(*w->written));
 	w->etcd = (struct configuration){
 		.version = 1, .leader = { 1 }, .followers = { { 2 }, { 3 } }, .follower_count = 2
@@ -287,7 +289,7 @@ static void found(struct world *w)
 	}
 	if (w->seed % 16 == 13 && w->node_count > 3)
 		w->min_insync = 3; /* two members are too few, and enough while it grows */
-	if (w->seed % 8 == 5)      /* the first node of a cluster begins alone */
+	if (w->seed % 8 == 5 && !w->is_narrow) /* the first node of a cluster begins alone */
 		w->etcd = (struct configuration){ .version = 1,
 						  .leader = { 1 },
 						  .growing = w->min_insync > 1 };
@@ -352,11 +354,11 @@ void world_run(struct world *w)
 	found(w);
 	if (w->rolls_back)
 		world_event(w, EV_ROLLBACK, 2 * SECOND);
-	else if (w->patient)
-		trouble_plan(w);
-	else
+	else if (!w->patient)
 		fault_plan(w);
-	if (w->patient)
+	else if (!w->is_narrow)
+		trouble_plan(w);
+	if (w->patient && !w->is_narrow)
 		world_event(w, EV_LOOK, SECOND);
 	if (!run_until(w, (w->patient ? TROUBLES_SECONDS : FAULTS_SECONDS) * (uint64_t)SECOND))
 		return;

@@ -162,6 +162,9 @@ struct sim_node {
 		uint64_t version, at_ms;
 		uint64_t began; /* the version that was adopted when this one started */
 	} promise;
+	struct { /* R21: each peer's incarnation at the last tick, and the version that it led */
+		uint64_t boot, version;
+	} ticked[NODES_MAX + 1];
 	bool asked; /* R9: this incarnation has read the configuration */
 	/* R19: Appends in streams since it started, which it could not use, and the last one. */
 	unsigned useless_appends;
@@ -278,6 +281,7 @@ struct world {
 	unsigned restless; /* ticks in which somebody wants another leader or other members */
 	unsigned blind;    /* changes of the configuration that a watch does not show */
 	bool is_pair;      /* two nodes, as with a witness */
+	bool is_narrow;    /* narrow.c */
 	bool measures;     /* avail.c counts, and finds nothing wrong */
 	bool patient;      /* troubles last, and nothing new comes for a while */
 	bool rolls_back;   /* disks are put back; messages reach no later incarnation (N4) */
@@ -334,6 +338,17 @@ struct world {
 		uint64_t count, set_aside;
 		log_seq fork; /* the first entry that was committed in their place; or 0 */
 	} rollback;
+
+	struct {
+		uint64_t entry_time;             /* for which an entry occupies a link */
+		uint64_t free_at[NODES_MAX + 1]; /* when the link to each node is idle */
+		log_seq carried[NODES_MAX + 1];  /* the last entry that it has carried */
+		unsigned starved;                /* the node that receives no entries; or 0 */
+		uint64_t starved_at;
+		unsigned leader;
+		uint64_t version; /* of the configuration, once the cluster has started */
+		uint64_t commits, committed_at;
+	} narrow;
 
 	uint64_t commits, reads, crashes, takeovers, snapshots, hand_overs, damages;
 };
@@ -482,6 +497,17 @@ void avail_expect_wishes(struct world *w, uint64_t until);
 void avail_on_refusal(struct world *w, const struct sim_node *n);
 /* Etcd is about to take a configuration. */
 void avail_on_swap(struct world *w, const struct configuration *c);
+
+/* ---- narrow.c ---- */
+
+/* Turns the world into one without other faults. */
+void narrow_plan(struct world *w);
+/* Returns the event that delivers the message, or NULL if it is lost. */
+struct event *narrow_event(struct world *w, const struct replica_message *m);
+/* N10: returns false if the front ends would hold a chunk back. */
+bool narrow_admits(const struct world *w, const struct sim_node *leader);
+/* Checks that commits continue, and that no node is removed without a reason. */
+void narrow_check(struct world *w);
 
 /* ---- rollback.c ---- */
 
