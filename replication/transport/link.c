@@ -366,10 +366,12 @@ void link_adopt(struct link *l, struct door_caller *c)
 
 /* ---- the turn ---- */
 
-/* N3: the connection is not writable, or challenges go unanswered, for too long. */
+/* N3: the connection is not writable, or challenges go unanswered, for too long. A busy one
+ * may be unwritable while its buffer drains, and a new connection would lose that buffer. */
 static bool is_stuck(const struct link *l, const struct link_peer *p)
 {
-	bool blocked = !l->is_patient && l->now_ms - p->waiting_ms >= LINK_REDIAL_MILLISECONDS;
+	bool blocked = !l->is_patient && l->now_ms - p->waiting_ms >= LINK_REDIAL_MILLISECONDS &&
+		       !link_proof_is_moving(p->proof, l->now_ms);
 	bool unanswered = link_challenge_is_due(l, p) &&
 			  p->challenge_wait_ms >= LINK_CHALLENGE_MAX_MILLISECONDS;
 

@@ -23,8 +23,16 @@ void link_proof_told(struct link_proof *p, uint64_t mark, uint64_t now_ms)
 {
 	if (now_ms >= atomic_load(&p->told_ms) + HEARTBEAT_UNHEARD_MILLISECONDS)
 		atomic_store(&p->heard_since_ms, now_ms);
-	atomic_store(&p->told, mark);
+	if (atomic_exchange(&p->told, mark) != mark && mark != 0)
+		atomic_store(&p->moved_ms, now_ms);
 	atomic_store(&p->told_ms, now_ms);
+}
+
+bool link_proof_is_moving(const struct link_proof *p, uint64_t now_ms)
+{
+	uint64_t moved_ms = p == NULL ? 0 : atomic_load(&p->moved_ms);
+
+	return moved_ms != 0 && now_ms < moved_ms + LINK_PROOF_MILLISECONDS;
 }
 
 /* A slow line is given the time that the largest frame takes, and each time that a new connection

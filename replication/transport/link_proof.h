@@ -23,12 +23,17 @@ struct link_proof {
 	_Atomic uint64_t told;    /* ours, as the peer says; the heartbeats write it, as the next */
 	_Atomic uint64_t told_ms; /* when it said so last; 0: it never did, as older versions */
 	_Atomic uint64_t heard_since_ms; /* ... and since when it has, without a break */
+	_Atomic uint64_t moved_ms;       /* when `told` last changed */
 };
 
 /* A frame of the peer was opened. Thread: the lane's. */
 void link_proof_opened(struct link_proof *p, uint64_t mark);
 /* The peer says what it has. Thread: the heartbeats'. */
 void link_proof_told(struct link_proof *p, uint64_t mark, uint64_t now_ms);
+
+/* Returns true if the peer has reported a new frame within LINK_PROOF_MILLISECONDS. Accepts NULL.
+ * Thread: any. */
+bool link_proof_is_moving(const struct link_proof *p, uint64_t now_ms);
 
 /* What a lane knows of one connection. {0}: nothing was sent. Thread: the lane's. */
 struct link_progress {

@@ -15,8 +15,9 @@
  * partition of a peer in one lane arrive in order, except for a moment when a connection breaks or
  * the number of channels changes: do not rely on it.
  *
- *   N2  Sending never blocks. A message is dropped if it cannot be sent within a second, or does
- *       not fit into the peer's queue: 8 MiB for each control channel, 24 MiB for each bulk one.
+ *   N2  Sending never blocks. A message is dropped if it has waited for a second in which no
+ *       frame has reached the peer, or does not fit into the peer's queue: 8 MiB for each control
+ *       channel, 24 MiB for each bulk one.
  *   N3  A connection that makes no progress is reopened. Heartbeats report the last frame received
  *       on each channel, which reveals a silent failure within about a second (link_proof.h).
  *   N5  An incoming connection is unauthenticated until a frame proves the cluster key. The number

@@ -13,7 +13,8 @@
  *
  * Invariants:
  *   TL1  queued_bytes is the sum of all queues; both are bounded (limits.h).
- *   TL2  what waits for TRANSPORT_QUEUE_MAX_MILLISECONDS is dropped: its sender repeats it anyway.
+ *   TL2  what waits for TRANSPORT_QUEUE_MAX_MILLISECONDS is dropped, unless earlier frames are
+ *        still arriving: a copy would only wait in the same queue.
  *   TL3  received_bytes is what was delivered and not freed yet; beyond its bound nothing is
  *        delivered. */
 #include "replication/transport/transport_lane.h"
@@ -197,11 +198,22 @@ static struct transport_message *queue_take(struct transport_lane *l, struct que
 	return m;
 }
 
+static struct link_proof *on_proof(void *data, node_id peer)
+{
+	struct transport_lane *l = lane_of(data);
+
+	struct link_proof *proofs = l->proof == NULL ? NULL : l->proof(l->data, peer, l->lane);
+
+	return proofs == NULL ? NULL : &proofs[l->channel];
+}
+
 /* TL2. */
 static void expire_queue(struct transport_lane *l, node_id node, struct queue *q)
 {
 	uint64_t now = link_now_ms(l->link), count = 0;
 
+	if (queue_first(q) == NULL || link_proof_is_moving(on_proof(l, node), now))
+		return;
 	while (queue_first(q) != NULL &&
 	       now - queue_first(q)->queued_ms >= TRANSPORT_QUEUE_MAX_MILLISECONDS) {
 		transport_message_free(queue_take(l, q));
@@ -360,15 +372,6 @@ static void on_frame(void *data, const struct seal_session_facts *from, struct s
 		inbox_put_reserved(d->to, &d->messages);
 	}
 	g_array_set_size(l->deliveries, 0);
-}
-
-static struct link_proof *on_proof(void *data, node_id peer)
-{
-	struct transport_lane *l = lane_of(data);
-
-	struct link_proof *proofs = l->proof == NULL ? NULL : l->proof(l->data, peer, l->lane);
-
-	return proofs == NULL ? NULL : &proofs[l->channel];
 }
 
 /* ---- connections on their way from the first channel to their own ---- */

@@ -285,6 +285,20 @@ START_TEST(slow_lines_and_pauses)
 }
 END_TEST
 
+START_TEST(a_line_moves_while_new_frames_are_reported)
+{
+	struct link_proof p = { 0 };
+	uint64_t now = 50000;
+
+	link_proof_told(&p, 0, now);
+	ck_assert(!link_proof_is_moving(&p, now) && !link_proof_is_moving(NULL, now));
+	link_proof_told(&p, link_mark(7, 1), now);
+	ck_assert(link_proof_is_moving(&p, now + LINK_PROOF_MILLISECONDS - 1));
+	link_proof_told(&p, link_mark(7, 1), now + LINK_PROOF_MILLISECONDS);
+	ck_assert(!link_proof_is_moving(&p, now + LINK_PROOF_MILLISECONDS));
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("lost_line");
@@ -297,6 +311,7 @@ int main(void)
 	tcase_set_timeout(n, 60);
 	tcase_add_test(c, patience);
 	tcase_add_test(c, slow_lines_and_pauses);
+	tcase_add_test(c, a_line_moves_while_new_frames_are_reported);
 	tcase_add_loop_test(n, lane_is_dialled_anew, 0, 2);
 	tcase_add_test(n, heartbeats_are_dialled_anew);
 	suite_add_tcase(s, c);
