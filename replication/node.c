@@ -13,6 +13,7 @@
 #include "replication/partition/sent_chunks.h"
 #include "replication/partition/snapshot.h"
 #include "replication/partition/standby_feed.h"
+#include "replication/router/admission.h"
 #include "replication/router/carry.h"
 #include "replication/router/router_loop.h"
 #include "replication/transport/heartbeat.h"
@@ -158,6 +159,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 
 		n->snapshot_bounds.bandwidth = bandwidth != 0 ? bandwidth : PACE_FIRST_BYTES;
 		n->sent_chunks = sent_chunks_new();
+		n->admission = admission_new(n->partition_count);
 		n->pack_probes = pack_probes_new(n->db->objects);
 	}
 	n->boot = boot_number(&n->db->identity);
@@ -385,6 +387,7 @@ void node_close(struct node **nn)
 	scrubber_free(&n->scrubber);
 	repair_link_free(&n->repair);
 	sent_chunks_free(&n->sent_chunks);
+	admission_free(&n->admission);
 	free(n->owners);
 	free(n->routers);
 	free(n);

@@ -136,6 +136,7 @@ struct node {
 	struct peers *peers;
 	struct repair_link *repair;      /* NULL: it is alone */
 	struct sent_chunks *sent_chunks; /* likewise */
+	struct admission *admission;     /* likewise */
 	struct scrubber *scrubber;       /* NULL in a simulation */
 	struct disk_probe *disk_probe;   /* likewise */
 	struct packer *packer;

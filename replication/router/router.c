@@ -7,6 +7,7 @@
  * alone cannot reach the coordinator follows the others all the same. */
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
+#include "replication/router/admission.h"
 #include "replication/router/router_private.h"
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/peer_protocol.h"
@@ -132,6 +133,28 @@ bool router_misses_member(const struct router *r, partition_id p)
 		if (is_silent(r, map_other(r->map, p, i)))
 			return true;
 	return leader.v == 0 || is_silent(r, leader);
+}
+
+uint64_t router_heartbeat_delay_ms(const struct router *r, partition_id p)
+{
+	if (r->node->peers == NULL)
+		return 0;
+	const struct heartbeat *h = peers_heartbeat(r->node->peers);
+	uint64_t longest = heartbeat_delay_ms(h, map_leader(r->map, p));
+
+	for (unsigned i = 0; i < map_followers(r->map, p); i++) {
+		uint64_t delay = heartbeat_delay_ms(h, map_other(r->map, p, i));
+
+		longest = MAX(longest, delay);
+	}
+	return longest;
+}
+
+bool router_is_throttling(const struct router *r, partition_id p)
+{
+	return r->node->admission != NULL &&
+	       admission_is_moving(r->node->admission, map_leader(r->map, p), p,
+				   loop_now_ms(r->loop));
 }
 
 node_id router_whom(struct router *r, partition_id p, node_id refused, uint64_t tried)

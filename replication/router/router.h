@@ -19,6 +19,7 @@
 #include "storage/base/inbox.h"
 #include "storage/change/job.h"
 
+struct admission_ticket;
 struct loop;
 struct partition;
 struct router;
@@ -48,21 +49,22 @@ struct op_call {
 	/* The router's. */
 	struct op_job job;
 	struct router *router;
-	struct op_call *prev, *next; /* of all that are outstanding */
-	uint64_t request;            /* 0: it went by a call, not in a frame */
-	uint64_t deadline_ms;        /* boot time; then it is withdrawn */
-	uint64_t next_try_ms;
-	uint64_t tried; /* version of the map by which it was sent the last time */
-	node_id asked;  /* whom, then */
-	struct {        /* of the previous op; see op_header.h */
+	struct op_call *prev, *next;     /* of all that are outstanding */
+	uint64_t request;                /* 0: it went by a call, not in a frame */
+	uint64_t deadline_ms;            /* boot time; then it is withdrawn */
+	struct admission_ticket *ticket; /* N10; NULL: it is small */
+	uint64_t next_try_ms; /* while it waits for admission: when it was last checked */
+	uint64_t tried;       /* version of the map by which it was sent the last time */
+	node_id asked;        /* whom, then */
+	uint16_t attempts;    /* that were handed over */
+	bool refused : 1;     /* the last of them: who was asked does not lead */
+	bool outstanding : 1;
+	bool withdrawing : 1;
+	bool late : 1;
+	struct { /* of the previous op; see op_header.h */
 		uint64_t hash, id, used_ms;
 		node_id kept_by; /* 0: no leader is known to remember it */
 	} header;
-	unsigned attempts; /* that were handed over */
-	bool refused;      /* the last of them: who was asked does not lead */
-	bool outstanding;
-	bool withdrawing;
-	bool late;
 };
 
 /* A read under way; the same rules. */
@@ -81,6 +83,7 @@ struct read_call {
 	/* Equal reads that follow one hint are sent once (W7): the riders wait for the carrier. */
 	struct read_call *carrier, *riders, *next_rider;
 	node_id asked;        /* whom, the last time */
+	uint32_t granted;     /* of `allowed`: the frames that it was told to send */
 	uint64_t tried;       /* as of an op */
 	uint64_t deadline_ms; /* without any sign of life until then: UNAVAILABLE */
 	uint64_t patience_ms; /* An outage does not end it before this time (O11). */
@@ -128,6 +131,8 @@ unsigned router_partitions(const struct router *r);
 node_id router_leader(const struct router *r, partition_id p);
 /* The first from this number on that this node leads; router_partitions(): none. */
 unsigned router_next_led(const struct router *r, unsigned from);
+/* Returns true if large ops for the partition wait only because the network is busy (N10). */
+bool router_is_throttling(const struct router *r, partition_id p);
 /* Returns whether this node leads the partition and this loop receives its notices. */
 bool router_owns(const struct router *r, partition_id p);
 /* Do all nodes know it (D5)? Thread: any. */

@@ -15,8 +15,8 @@ unsigned router_outstanding(const struct router *r);
 /* Returns the node's table of chunks that are being uploaded; NULL if there are no other nodes. */
 struct sent_chunks *router_sent_chunks(const struct router *r);
 /* Returns how many unanswered chunks an upload may have at most. In a cluster, it grows only
- * while chunks are answered promptly, so that a slow network is not flooded. Thread: the loop's, as
- * is the next. */
+ * while chunks are answered promptly, so that few wait in memory for a slow network. Thread: the
+ * loop's, as is the next. */
 unsigned router_upload_window(const struct router *r);
 /* A chunk was answered, which was sent at `sent_ms` of router_now_ms(). */
 void router_chunk_answered(struct router *r, uint64_t sent_ms);

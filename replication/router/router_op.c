@@ -1,9 +1,10 @@
 /* router_op.c: the way of ops. One that goes in frames is repeated with the same number until it is
  * answered, and sent again when another leads. After its deadline it is withdrawn: the answer to
- * that is what became of it (O4). */
+ * that is what became of it (O4). A large op first waits for its admission (N10). */
 #include "replication/partition/forwarding.h"
 #include "replication/partition/op_header.h"
 #include "replication/partition/owner.h"
+#include "replication/router/admission.h"
 #include "replication/router/router_private.h"
 #include "storage/base/decode.h"
 #include "storage/base/encode.h"
@@ -16,6 +17,7 @@
 
 enum {
 	WITHDRAW_MILLISECONDS = 10 * 1000, /* after the deadline; then nobody knows (O2) */
+	SMALL_OP_MAX_BYTES = 4 * 1024,
 };
 
 static void retry_at(struct router *r, struct op_call *c, uint64_t at_ms)
@@ -36,6 +38,7 @@ static void link_op(struct router *r, struct op_call *c)
 	c->late = false;
 	c->next_frame = NULL;
 	c->request = 0;
+	c->ticket = NULL;
 	c->tried = 0;
 	c->refused = false;
 	c->attempts = 0;
@@ -59,6 +62,9 @@ static void note_result(struct router *r, const struct op_call *c, Tm__Outcome o
 {
 	partition_id p = { (uint16_t)c->op.partition };
 
+	if (outcome == TM__OUTCOME__DONE && c->ticket != NULL)
+		admission_committed(c->ticket, router_heartbeat_delay_ms(r, p),
+				    loop_now_ms(r->loop));
 	if (outcome == TM__OUTCOME__DONE)
 		router_note_op_done(r, p);
 	else if (c->attempts > 0 && !c->late && loop_now_ms(r->loop) >= c->deadline_ms)
@@ -71,6 +77,8 @@ static void op_done(struct op_call *c, const Tm__OpResult *result)
 
 	assert(c->outstanding); /* O1 */
 	note_result(r, c, result->outcome);
+	if (c->ticket != NULL)
+		admission_leave(&c->ticket, loop_now_ms(r->loop));
 	forget_request(r, c);
 	if (c->prev != NULL)
 		c->prev->next = c->next;
@@ -191,6 +199,17 @@ static struct forwarding *forwarding_of(const struct router *r, const struct op_
 							   : r->node->owners[r->index]->forwarding;
 }
 
+/* N10: the copy of a large op would lengthen the queue in which the original may be waiting. If the
+ * leader is silent or changes, there is no such queue. */
+static void delay_repeat(struct router *r, struct op_call *c, uint64_t now_ms)
+{
+	partition_id p = { (uint16_t)c->op.partition };
+	uint64_t at_ms = now_ms + router_repeat_ms(r) * (c->attempts == 0 ? 2 : 4);
+
+	if (!router_misses_member(r, p))
+		c->next_try_ms = MAX(c->next_try_ms, MIN(at_ms, c->deadline_ms));
+}
+
 /* To who leads, if anybody is known. False: there is no room for it. */
 static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 {
@@ -207,6 +226,8 @@ static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 		return true;
 	struct peer_frame *f = frame_of(r, c, op);
 
+	if (f->bytes > SMALL_OP_MAX_BYTES)
+		delay_repeat(r, c, now_ms);
 	f->partition = p;
 	f->request = c->request;
 	f->is_body =
@@ -214,7 +235,8 @@ static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 	struct forwarding *forwarding = forwarding_of(r, c, f->peer);
 
 	if (forwarding != NULL ? forwarding_send(forwarding, f) : peer_frame_send(f)) {
-		c->attempts++;
+		if (c->attempts < UINT16_MAX)
+			c->attempts++;
 		return true;
 	}
 	peer_frame_free(f);
@@ -290,21 +312,11 @@ static void local_op_reply(struct op_job *j, const Tm__OpResult *result)
 	}
 }
 
-void router_op(struct router *r, struct op_call *c)
+static void start_op(struct router *r, struct op_call *c)
 {
-	partition_id p = router_partition(r, c->op.account);
+	partition_id p = { (uint16_t)c->op.partition };
 	struct partition *mine = router_here(r, p);
 
-	loop_assert_mine(r->loop);
-	assert(!c->outstanding);
-	c->op.partition = p.v;
-	c->deadline_ms = router_op_deadline_ms(
-		r, p, c->command_ms != 0 ? c->command_ms : loop_now_ms(r->loop));
-	link_op(r, c);
-	if (c->deadline_ms == 0) {
-		refuse_op_later(r, c);
-		return;
-	}
 	if (mine == NULL) {
 		new_request(r, c);
 		if (!send_frame_of(r, c, &c->op))
@@ -320,6 +332,65 @@ void router_op(struct router *r, struct op_call *c)
 		c->attempts = 1;
 	else
 		refuse_op_later(r, c);
+}
+
+/* Returns the bytes of mail that the op carries. */
+static size_t mail_bytes_of(const Tm__Op *op)
+{
+	size_t bytes = 0;
+
+	if (op->what_case == TM__OP__WHAT_PUT_CHUNK)
+		return op->put_chunk->bytes.len;
+	for (size_t i = 0; op->what_case == TM__OP__WHAT_APPEND && i < op->append->n_messages; i++)
+		bytes += op->append->messages[i]->body.len;
+	return bytes;
+}
+
+static void start_admitted_op(void *call, bool needs_sync)
+{
+	struct op_call *c = call;
+
+	/* The replicas must not wait for a next chunk that waits for their answer. */
+	if (needs_sync && c->op.what_case == TM__OP__WHAT_PUT_CHUNK)
+		c->op.put_chunk->more = false;
+	start_op(c->router, c);
+}
+
+static void admit_op(struct router *r, struct op_call *c, size_t bytes)
+{
+	partition_id p = { (uint16_t)c->op.partition };
+	const struct admission_request request = {
+		.leader = router_leader(r, p),
+		.partition = p,
+		.account = c->op.account,
+		.bytes = bytes,
+		.home = loop_inbox(r->loop),
+		.admitted = start_admitted_op,
+		.data = c,
+	};
+
+	c->next_try_ms = loop_now_ms(r->loop);
+	admission_enter(r->node->admission, &request, loop_now_ms(r->loop), &c->ticket);
+}
+
+void router_op(struct router *r, struct op_call *c)
+{
+	partition_id p = router_partition(r, c->op.account);
+	size_t bytes = r->node->admission == NULL || r->abandoned ? 0 : mail_bytes_of(&c->op);
+
+	loop_assert_mine(r->loop);
+	assert(!c->outstanding);
+	c->op.partition = p.v;
+	c->deadline_ms = router_op_deadline_ms(
+		r, p, c->command_ms != 0 ? c->command_ms : loop_now_ms(r->loop));
+	link_op(r, c);
+	if (c->deadline_ms == 0)
+		refuse_op_later(r, c);
+	/* Even a small chunk must not overtake the earlier ones of its upload. */
+	else if (bytes > (c->op.what_case == TM__OP__WHAT_PUT_CHUNK ? 0 : SMALL_OP_MAX_BYTES))
+		admit_op(r, c, bytes);
+	else
+		start_op(r, c);
 }
 
 /* O2: that one attempt was refused says nothing of an earlier one. */
@@ -381,12 +452,33 @@ void router_take_op_result(struct router *r, const struct peer_frame *f)
 
 /* ---- time passes, others lead ---- */
 
+/* N10: the deadline runs only while the op's queue stands still. */
+static void tick_waiting_op(struct router *r, struct op_call *c, uint64_t now_ms)
+{
+	assert(c->attempts == 0 && c->request == 0);
+	if (now_ms > c->next_try_ms) {
+		if (admission_ticket_is_moving(c->ticket, now_ms))
+			c->deadline_ms += now_ms - c->next_try_ms;
+		c->next_try_ms = now_ms;
+	}
+	if (now_ms >= c->deadline_ms)
+		withdraw(r, c);
+}
+
 static void tick_op(struct router *r, struct op_call *c, uint64_t now_ms)
 {
 	partition_id p = { (uint16_t)c->op.partition };
 
 	if (is_ending(c))
 		return;
+	if (c->ticket != NULL) {
+		r->ops_due_ms = MIN(r->ops_due_ms, now_ms + ROUTER_TICK_MILLISECONDS);
+		admission_tick(c->ticket, now_ms);
+	}
+	if (admission_is_waiting(c->ticket)) {
+		tick_waiting_op(r, c, now_ms);
+		return;
+	}
 	if (!c->late && now_ms >= c->deadline_ms + WITHDRAW_MILLISECONDS) {
 		c->late = true;
 		router_note_op_timeout(r, p);
@@ -443,7 +535,7 @@ void router_abandon_ops(struct router *r)
 		next = c->next;
 		result.outcome =
 			c->attempts == 0 ? TM__OUTCOME__UNAVAILABLE : TM__OUTCOME__UNKNOWN_FATE;
-		if (c->request != 0 && !is_ending(c))
+		if ((c->request != 0 || admission_is_waiting(c->ticket)) && !is_ending(c))
 			op_done(c, &result);
 	}
 }

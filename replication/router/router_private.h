@@ -35,7 +35,8 @@ struct router {
 	struct read_call *reads;      /* likewise */
 	GHashTable *ops_by_request;   /* those that went out in frames */
 	GHashTable *reads_by_request;
-	uint64_t ops_due_ms; /* no op has to be repeated before this time */
+	uint64_t long_frame_ms; /* when a frame of a long response last arrived */
+	uint64_t ops_due_ms;    /* no op has to be repeated before this time */
 	GHashTable
 		*watches; /* struct router_watch, of other loops' mailboxes; see router_watch.c */
 	uint64_t renew_watches_ms; /* when all of them are renewed next */
@@ -81,6 +82,8 @@ bool router_hear(struct router *r, partition_id p, uint64_t version, node_id lea
 node_id router_whom(struct router *r, partition_id p, node_id refused, uint64_t tried);
 /* Returns true if the leader is unknown, or if it or a follower sends no heartbeats. */
 bool router_misses_member(const struct router *r, partition_id p);
+/* Returns the longest heartbeat_delay_ms() of the partition's members. */
+uint64_t router_heartbeat_delay_ms(const struct router *r, partition_id p);
 
 /* An op or a read without a sign of life for that long is looked after. */
 uint64_t router_repeat_ms(const struct router *r);

@@ -3,7 +3,8 @@
  * owner that knows of no such read, makes the router ask again for what comes after the last frame
  * that arrived (proto/read.proto, ReadPosition).
  *
- * Credits are a total, so that one that is lost or comes twice does no harm.
+ * Credits are a total, so that one that is lost or comes twice does no harm. The more reads
+ * a loop has in flight, the fewer frames each of them may have (N10).
  *
  * A read has two limits. Any sign of life from the owner extends deadline_ms. But an owner without
  * its lease only holds the read, so an outage of the partition ends it all the same (O11). */
@@ -17,6 +18,11 @@
 #include "storage/base/loop.h"
 
 #include <assert.h>
+
+enum {
+	LOOP_CREDIT_FRAMES = 2 * READ_CREDIT_FRAMES, /* that the reads of a loop share */
+	QUEUED_MAX_REPEATS = 8, /* a frame that is missing for longer was lost */
+};
 
 /* ---- the beginning and the end ---- */
 
@@ -167,6 +173,16 @@ static struct peer_frame *frame_about(struct router *r, struct read_call *c,
 	return f;
 }
 
+/* Returns the total of frames that the owner may send. It covers at least the next one, unless the
+ * session has not allowed that. */
+static uint32_t credit_of(const struct router *r, const struct read_call *c)
+{
+	unsigned reads = MAX(g_hash_table_size(r->reads_by_request), 1);
+	uint32_t share = CLAMP(LOOP_CREDIT_FRAMES / reads, 1, READ_CREDIT_FRAMES);
+
+	return MIN(c->allowed, c->got + share);
+}
+
 /* What is asked for: all, or what comes after c->position. Changes are told once: what changes
  * later is another command's. */
 static struct peer_frame *question(struct router *r, struct read_call *c)
@@ -188,7 +204,7 @@ static struct peer_frame *question(struct router *r, struct read_call *c)
 		read.vanished = NULL;
 	struct peer_frame *f = frame_about(r, c, PEER_READ, &read.base);
 
-	f->number = c->allowed;
+	f->number = c->granted;
 	return f;
 }
 
@@ -213,13 +229,14 @@ static bool ask(struct router *r, struct read_call *c)
 	c->next_try_ms = now_ms + ROUTER_REFUSED_MILLISECONDS;
 	if (c->must_ask)
 		return true;
-	struct peer_frame *f = question(r, c);
-
 	c->in_frames = true;
 	c->got = 0;
 	c->missing_seen = 0;
 	c->next_try_ms = now_ms + router_repeat_ms(r);
 	g_hash_table_insert(r->reads_by_request, &c->read.request, c);
+	c->granted = credit_of(r, c);
+	struct peer_frame *f = question(r, c);
+
 	if (peer_frame_send(f))
 		return true;
 	peer_frame_free(f);
@@ -406,8 +423,15 @@ static void send_credit(struct router *r, struct read_call *c)
 {
 	struct peer_frame *f = frame_about(r, c, PEER_READ_CREDIT, NULL);
 
-	f->number = c->allowed;
+	c->granted = MAX(c->granted, credit_of(r, c));
+	f->number = c->granted;
 	peer_frame_force(f);
+}
+
+static void raise_credit(struct router *r, struct read_call *c)
+{
+	if (c->in_frames && credit_of(r, c) > c->granted)
+		send_credit(r, c);
 }
 
 void router_read_credit(struct router *r, struct read_call *c, unsigned frames)
@@ -418,8 +442,8 @@ void router_read_credit(struct router *r, struct read_call *c, unsigned frames)
 	c->allowed += frames;
 	if (c->here != NULL)
 		read_credit(c->here, &c->job, frames);
-	else if (c->in_frames)
-		send_credit(r, c);
+	else
+		raise_credit(r, c);
 }
 
 void router_read_cancel(struct router *r, struct read_call *c)
@@ -447,6 +471,8 @@ void router_take_read_frame(struct router *r, const struct peer_frame *f)
 	struct read_call *c = g_hash_table_lookup(r->reads_by_request, &f->request);
 	Tm__ReadFrame *frame;
 
+	if (f->bytes > PEER_SHORT_ANSWER_MAX_BYTES)
+		r->long_frame_ms = loop_now_ms(r->loop);
 	if (c == NULL)
 		return; /* of a request that was given up */
 	frame = decode_arena(&tm__read_frame__descriptor, &r->arena, span_of(f->at, f->bytes));
@@ -471,6 +497,8 @@ void router_take_read_frame(struct router *r, const struct peer_frame *f)
 		c->next_try_ms = now_ms + router_repeat_ms(r);
 		note_position(c, frame);
 		answer_riders(r, c, frame);
+		if (!frame->end)
+			raise_credit(r, c);
 		if (c->in_frames) /* unless a rider's session has cancelled it */
 			read_frame(c, frame);
 	} else if (frame->n > c->got) {
@@ -479,12 +507,23 @@ void router_take_read_frame(struct router *r, const struct peer_frame *f)
 	arena_reset(&r->arena);
 }
 
+/* The owner's reports overtake its frames, which use the bulk lane. While that lane still delivers,
+ * a missing frame is more likely to be in its queue than to be lost. */
+static bool may_be_queued(const struct router *r, const struct read_call *c)
+{
+	uint64_t now_ms = loop_now_ms(r->loop), repeat_ms = router_repeat_ms(r);
+	uint64_t alive_ms = c->deadline_ms - ROUTER_WAIT_MILLISECONDS;
+
+	return now_ms < r->long_frame_ms + repeat_ms &&
+	       now_ms < alive_ms + QUEUED_MAX_REPEATS * repeat_ms;
+}
+
 /* How many frames the owner has sent; f->modseq: it knows of no such read. */
 void router_take_read_state(struct router *r, const struct peer_frame *f)
 {
 	struct read_call *c = g_hash_table_lookup(r->reads_by_request, &f->request);
 
-	if (c == NULL)
+	if (c == NULL || ((f->modseq != 0 || f->number > c->got) && may_be_queued(r, c)))
 		return;
 	if (f->modseq != 0) {
 		ask_again(r, c);

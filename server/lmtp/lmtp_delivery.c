@@ -3,7 +3,7 @@
  *   LD1  a recipient is answered once, when its Append is; answers go out in the order of RCPT.
  *   LD2  250 is said only for an Append that was answered DONE: then it is durable.
  *   LD3  a partition that takes nothing for LMTP_CHUNK_STALL_SECONDS is given up, so that it does
- *        not hold up the others. */
+ *        not hold up the others. Waiting for a busy network (N10) does not count. */
 #include "server/lmtp/lmtp_delivery.h"
 
 #include "replication/router/upload.h"
@@ -559,6 +559,8 @@ static void on_stall(struct loop_alarm *a)
 	assert(d->magic == DELIVERY_MAGIC);
 	for (size_t i = 0; i < d->part_count; i++) {
 		struct part *p = &d->parts[i];
+		if (p->blocked && router_is_throttling(front_router(d->front), p->id))
+			p->blocked_since_ms = now;
 		if (p->blocked &&
 		    now - p->blocked_since_ms >= (uint64_t)LMTP_CHUNK_STALL_SECONDS * 1000)
 			give_up(p, TM__OUTCOME__UNAVAILABLE);

@@ -1,5 +1,6 @@
 /* test_router_deadline.c: how long a command waits (O11, O12). The real router runs on a simulated
  * clock, against a model of the leader of two partitions. */
+#include "replication/router/admission.h"
 #include "replication/router/carry.h"
 #include "replication/router/router_private.h"
 #include "replication/transport/heartbeat.h"
@@ -485,6 +486,82 @@ START_TEST(a_healthy_partition_gets_no_probes)
 }
 END_TEST
 
+/* ---- a busy link (N10) ---- */
+
+enum { CHUNKS = 100 };
+static unsigned chunks_done, chunks_refused;
+
+static void count_chunk(struct op_call *c, const Tm__OpResult *r)
+{
+	(void)c;
+	*(r->outcome == TM__OUTCOME__DONE ? &chunks_done : &chunks_refused) += 1;
+}
+
+/* Each is so large that it travels alone. */
+static void send_chunks(void)
+{
+	static char account[] = "joe";
+	static Tm__PutChunk chunk = TM__PUT_CHUNK__INIT;
+	static struct op_call calls[CHUNKS];
+
+	router->node->admission = admission_new(PARTITIONS);
+	router->node->peers = NULL;
+	leader.is_local = true;
+	chunks_done = chunks_refused = 0;
+	chunk.bytes.len = 1 << 30;
+	for (unsigned i = 0; i < CHUNKS; i++) {
+		calls[i] = (struct op_call){ .op = TM__OP__INIT, .done = count_chunk };
+		calls[i].op.account = account;
+		calls[i].op.what_case = TM__OP__WHAT_PUT_CHUNK;
+		calls[i].op.put_chunk = &chunk;
+		router_op(router, &calls[i]);
+	}
+}
+
+START_TEST(waiting_for_admission_counts_only_while_nothing_commits)
+{
+	enum { COMMITTED = CHUNKS - 10 };
+	struct peers *peers = router->node->peers;
+
+	send_chunks();
+	for (unsigned i = 0; i < COMMITTED; i++) {
+		pass(SECOND_MS);
+		commit_local_op();
+		(void)inbox_deliver(loop_inbox(router->loop));
+	}
+	ck_assert(router_is_throttling(router, router_partition(router, "joe")));
+	pass(DEADLINE_MS - 2 * SECOND_MS);
+	ck_assert(!router_is_throttling(router, router_partition(router, "joe")));
+	ck_assert(chunks_done == COMMITTED && chunks_refused == 0);
+	pass(5 * SECOND_MS);
+	ck_assert_uint_eq(chunks_refused, CHUNKS - COMMITTED - 1);
+	commit_local_op();
+	admission_free(&router->node->admission);
+	router->node->peers = peers;
+}
+END_TEST
+
+START_TEST(a_frame_is_not_requested_again_while_others_arrive)
+{
+	struct peer_frame *other =
+		peer_frame_blank(router->node, PEER_READ_FRAME, READ_FRAME_MAX_BYTES);
+
+	leader.work_ms = NEVER_MS;
+	(void)send_read(0, now_ms);
+	((struct held_read *)leader.reads->data)->sent = 1; /* It does not arrive. */
+	uint64_t request = ((struct held_read *)leader.reads->data)->request;
+
+	for (unsigned ms = 0; ms < 12 * SECOND_MS; ms += STEP_MS) {
+		router_take_frame(router, other);
+		step();
+		if (ms < 7 * SECOND_MS)
+			ck_assert(g_hash_table_contains(router->reads_by_request, &request));
+	}
+	ck_assert(!g_hash_table_contains(router->reads_by_request, &request));
+	peer_frame_free(other);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("router_deadline");
@@ -504,6 +581,8 @@ int main(void)
 	tcase_add_test(t, lookups_fail_immediately_after_30_s_without_any_request);
 	tcase_add_loop_test(t, lookups_and_old_commands_wait_for_a_later_failover, 0, 2);
 	tcase_add_test(t, a_healthy_partition_gets_no_probes);
+	tcase_add_test(t, waiting_for_admission_counts_only_while_nothing_commits);
+	tcase_add_test(t, a_frame_is_not_requested_again_while_others_arrive);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
