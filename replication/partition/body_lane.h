@@ -17,7 +17,7 @@
  *       Appends, including questions, follow on that lane until the replica has caught up, so that
  *       they do not overtake the chunk. One that arrives out of order anyway is rejected as usual
  *       (R2). An upload has up to 4 MiB unanswered, or 1 MiB if the network is slow or the loop is
- *       busy. N10 bounds what all uploads together have in flight.
+ *       busy. N11 bounds what all uploads together have in flight.
  *
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_BODY_LANE_H

@@ -1,4 +1,4 @@
-/* admission.h: holds a node's large ops back while the window to their leader is full (N10).
+/* admission.h: holds a node's large ops back while the window to their leader is full (N11).
  *
  * In the flow: router_op.c -> [admission] -> the leader -> its followers. An op takes a ticket, and
  * holds it until it is answered. It therefore waits before it is an entry, where it delays neither

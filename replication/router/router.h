@@ -52,7 +52,7 @@ struct op_call {
 	struct op_call *prev, *next;     /* of all that are outstanding */
 	uint64_t request;                /* 0: it went by a call, not in a frame */
 	uint64_t deadline_ms;            /* boot time; then it is withdrawn */
-	struct admission_ticket *ticket; /* N10; NULL: it is small */
+	struct admission_ticket *ticket; /* N11; NULL: it is small */
 	uint64_t next_try_ms; /* while it waits for admission: when it was last checked */
 	uint64_t tried;       /* version of the map by which it was sent the last time */
 	node_id asked;        /* whom, then */
@@ -131,7 +131,7 @@ unsigned router_partitions(const struct router *r);
 node_id router_leader(const struct router *r, partition_id p);
 /* The first from this number on that this node leads; router_partitions(): none. */
 unsigned router_next_led(const struct router *r, unsigned from);
-/* Returns true if large ops for the partition wait only because the network is busy (N10). */
+/* Returns true if large ops for the partition wait only because the network is busy (N11). */
 bool router_is_throttling(const struct router *r, partition_id p);
 /* Returns whether this node leads the partition and this loop receives its notices. */
 bool router_owns(const struct router *r, partition_id p);

@@ -1,6 +1,6 @@
 /* router_op.c: the way of ops. One that goes in frames is repeated with the same number until it is
  * answered, and sent again when another leads. After its deadline it is withdrawn: the answer to
- * that is what became of it (O4). A large op first waits for its admission (N10). */
+ * that is what became of it (O4). A large op first waits for its admission (N11). */
 #include "replication/partition/forwarding.h"
 #include "replication/partition/op_header.h"
 #include "replication/partition/owner.h"
@@ -199,7 +199,7 @@ static struct forwarding *forwarding_of(const struct router *r, const struct op_
 							   : r->node->owners[r->index]->forwarding;
 }
 
-/* N10: the copy of a large op would lengthen the queue in which the original may be waiting. If the
+/* N11: the copy of a large op would lengthen the queue in which the original may be waiting. If the
  * leader is silent or changes, there is no such queue. */
 static void delay_repeat(struct router *r, struct op_call *c, uint64_t now_ms)
 {
@@ -452,7 +452,7 @@ void router_take_op_result(struct router *r, const struct peer_frame *f)
 
 /* ---- time passes, others lead ---- */
 
-/* N10: the deadline runs only while the op's queue stands still. */
+/* N11: the deadline runs only while the op's queue stands still. */
 static void tick_waiting_op(struct router *r, struct op_call *c, uint64_t now_ms)
 {
 	assert(c->attempts == 0 && c->request == 0);

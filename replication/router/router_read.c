@@ -4,7 +4,7 @@
  * that arrived (proto/read.proto, ReadPosition).
  *
  * Credits are a total, so that one that is lost or comes twice does no harm. The more reads
- * a loop has in flight, the fewer frames each of them may have (N10).
+ * a loop has in flight, the fewer frames each of them may have (N11).
  *
  * A read has two limits. Any sign of life from the owner extends deadline_ms. But an owner without
  * its lease only holds the read, so an outage of the partition ends it all the same (O11). */

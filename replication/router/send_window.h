@@ -1,4 +1,4 @@
-/* send_window.h: finds how many bytes of large ops a node may have in flight to one leader (N10).
+/* send_window.h: finds how many bytes of large ops a node may have in flight to one leader (N11).
  *
  * An op is answered after its commit, so its latency includes the queues on the way to the leader
  * and from there to the followers. The window halves if most answers are late, and grows while it

@@ -3,7 +3,7 @@
  *   LD1  a recipient is answered once, when its Append is; answers go out in the order of RCPT.
  *   LD2  250 is said only for an Append that was answered DONE: then it is durable.
  *   LD3  a partition that takes nothing for LMTP_CHUNK_STALL_SECONDS is given up, so that it does
- *        not hold up the others. Waiting for a busy network (N10) does not count. */
+ *        not hold up the others. Waiting for a busy network (N11) does not count. */
 #include "server/lmtp/lmtp_delivery.h"
 
 #include "replication/router/upload.h"

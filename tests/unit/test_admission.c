@@ -1,4 +1,4 @@
-/* test_admission.c: the window to a leader, and the queue before it (N10). */
+/* test_admission.c: the window to a leader, and the queue before it (N11). */
 #include "replication/router/admission.h"
 #include "replication/router/send_window.h"
 #include "storage/base/inbox.h"

@@ -486,7 +486,7 @@ START_TEST(a_healthy_partition_gets_no_probes)
 }
 END_TEST
 
-/* ---- a busy link (N10) ---- */
+/* ---- a busy link (N11) ---- */
 
 enum { CHUNKS = 100 };
 static unsigned chunks_done, chunks_refused;

@@ -504,7 +504,7 @@ void avail_on_swap(struct world *w, const struct configuration *c);
 void narrow_plan(struct world *w);
 /* Returns the event that delivers the message, or NULL if it is lost. */
 struct event *narrow_event(struct world *w, const struct replica_message *m);
-/* N10: returns false if the front ends would hold a chunk back. */
+/* N11: returns false if the front ends would hold a chunk back. */
 bool narrow_admits(const struct world *w, const struct sim_node *leader);
 /* Checks that commits continue, and that no node is removed without a reason. */
 void narrow_check(struct world *w);
