@@ -407,6 +407,7 @@ set(LIBS_test_periodic tm_storage_base)
 set(LIBS_test_ask tm_storage_base)
 set(SOURCES_test_ask server/front/ask.c server/front/front.c) # the test has its own router
 set(LIBS_test_heartbeat tm_replication_transport)
+set(LIBS_test_link_verdict tm_replication_transport)
 set(LIBS_test_transport tm_replication_transport)
 set(LIBS_test_transport_strangers tm_replication_transport)
 set(LIBS_test_storage_log tm_storage_log)

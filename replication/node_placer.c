@@ -4,8 +4,8 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/place_carry.h"
-#include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
+#include "replication/transport/link_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -64,7 +64,7 @@ static uint64_t silent_since_ms(void *data, node_id node)
 {
 	const struct node *n = ((struct node_placer *)data)->node;
 
-	return heartbeat_silent_since_ms(peers_heartbeat(n->peers), node);
+	return link_health_absent_since_ms(peers_heartbeat(n->peers), node);
 }
 
 static bool is_impaired(void *data, node_id node)
@@ -72,6 +72,13 @@ static bool is_impaired(void *data, node_id node)
 	const struct node *n = ((struct node_placer *)data)->node;
 
 	return lane_health_is_impaired(peers_heartbeat(n->peers), node);
+}
+
+static unsigned leader_penalty(void *data, node_id node)
+{
+	const struct node *n = ((struct node_placer *)data)->node;
+
+	return link_health_leader_penalty(peers_heartbeat(n->peers), node);
 }
 
 /* ---- life ---- */
@@ -108,6 +115,7 @@ void node_placer_open(struct node *n)
 		.coordinator = n->coordinator,
 		.silent_since_ms = silent_since_ms,
 		.is_impaired = is_impaired,
+		.leader_penalty = leader_penalty,
 		.send = send_order,
 		.data = p,
 	};

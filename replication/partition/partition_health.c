@@ -4,8 +4,10 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/shared.h"
+#include "replication/placement/place_order.h"
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
+#include "replication/transport/link_health.h"
 #include "storage/base/logfmt.h"
 
 /* ---- commits ---- */
@@ -72,24 +74,19 @@ uint64_t partition_heard_ms(const struct partition *p, node_id peer)
 	return MIN(heard_ms, MAX(heartbeat_answered_ms(h, peer), 1)); /* 0 would mean unknown */
 }
 
-/* Returns the follower with the lowest penalty below this node's, or 0. The search starts at
- * another follower in each partition, which spreads the leaderships. */
-static node_id better_leader(const struct partition *p)
+static unsigned penalty_of(const void *data, node_id node)
 {
-	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
-	const struct configuration *c = partition_config(p);
-	unsigned lowest = lane_health_penalty(h, p->replica.self);
-	node_id best = { 0 };
+	const struct partition *p = data;
 
-	for (unsigned i = 0; lowest > 0 && i < c->follower_count; i++) {
-		node_id node = c->followers[(i + p->id.v) % c->follower_count];
+	return link_health_leader_penalty(peers_heartbeat(p->owner->node->peers), node);
+}
 
-		if (lane_health_penalty(h, node) < lowest && partition_may_give_to(p, node)) {
-			lowest = lane_health_penalty(h, node);
-			best = node;
-		}
-	}
-	return best;
+static bool may_win(const void *data, node_id node)
+{
+	const struct partition *p = data;
+
+	return link_health_is_settled(peers_heartbeat(p->owner->node->peers), node) &&
+	       partition_may_give_to(p, node);
 }
 
 /* The leader acts by itself, because the placer's orders may not reach it. */
@@ -97,9 +94,13 @@ void partition_avoid_blocked_lanes(struct partition *p)
 {
 	if (p->abandoned || p->replica.state != REPLICA_LEADING)
 		return;
-	node_id heir = better_leader(p);
+	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
+	struct place_penalties view = { penalty_of, may_win, p };
+	node_id heir = place_better_leader(partition_config(p), p->id, &view);
 
 	if (heir.v != 0 && partition_hand_over(p, heir) && p->replica.state != REPLICA_LEADING)
-		log_info("transferring leadership (a cluster port is blocked)",
+		log_info(lane_health_penalty(h, p->replica.self) > 0
+				 ? "transferring leadership (a cluster port is blocked)"
+				 : "transferring leadership (a link is bad)",
 			 LOG_PARTITION(p->id), LOG_U64("peer", heir.v));
 }

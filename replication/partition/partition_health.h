@@ -1,5 +1,6 @@
 /* partition_health.h: what a partition does with measurements of health: it watches its own
- * commits (commit_watch.h), and moves its leadership away from blocked lanes (G10).
+ * commits (commit_watch.h), and moves its leadership away from blocked lanes and bad links
+ * (G10, G12).
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_PARTITION_HEALTH_H
 #define REPLICATION_PARTITION_PARTITION_HEALTH_H
@@ -12,7 +13,7 @@ struct partition;
 
 /* Is called each second. */
 void partition_sample_commits(struct partition *p, uint64_t now_ms);
-/* Hands over to a follower whose lanes are better than this node's, if there is one. Is called
+/* Hands over to a follower whose penalty is lower than this node's, if there is one. Is called
  * with each tick of a replica in a cluster. */
 void partition_avoid_blocked_lanes(struct partition *p);
 /* Returns when the peer was last heard, in ms of CLOCK_BOOTTIME. A leader does not count the

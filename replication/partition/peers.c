@@ -64,14 +64,21 @@ static bool may_probe(void *data)
 	return node_knows(((const struct peers *)data)->node, FEATURE_LANE_PROBES);
 }
 
-static unsigned send_probe(void *data, node_id peer, enum peer_lane lane, unsigned turn)
+static bool may_judge_links(void *data)
+{
+	return node_knows(((const struct peers *)data)->node, FEATURE_BAD_LINKS);
+}
+
+static unsigned send_probe(void *data, node_id peer, enum peer_lane lane, unsigned turn,
+			   bool is_large)
 {
 	const struct peers *p = data;
 	struct boot_id boot;
 	bool is_met = heartbeat_peer_boot(p->heartbeat, peer, &boot);
 
 	assert(is_met); /* only a peer that is heard gets probes */
-	return transport_probe(p->transport, peer, boot, lane, turn);
+	return transport_probe(p->transport, peer, boot, lane, turn,
+			       is_large ? LINK_LARGE_FRAME_BYTES : 0);
 }
 
 /* Thread: the heartbeats'. */
@@ -153,6 +160,7 @@ static int open_heartbeat(struct peers *p, const struct peers_options *o, struct
 		.peer_back = peer_back,
 		.channels = announced_channels,
 		.may_probe = may_probe,
+		.may_judge_links = may_judge_links,
 		.send_probe = send_probe,
 		.round_answered = peers_round_answered,
 		.data = p,

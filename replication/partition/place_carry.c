@@ -7,6 +7,7 @@
 #include "replication/placement/place_order.h"
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
+#include "replication/transport/link_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
@@ -51,6 +52,14 @@ static bool has_worse_lanes(const struct partition *p, node_id node)
 	return lane_health_penalty(h, node) > lane_health_penalty(h, p->replica.self);
 }
 
+/* G12: bad links bar a node from leading, but not from holding a replica. */
+static bool is_worse_leader(const struct partition *p, node_id node)
+{
+	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
+
+	return link_health_leader_penalty(h, node) > link_health_leader_penalty(h, p->replica.self);
+}
+
 static void say(const struct partition *p, const char *what, node_id node)
 {
 	log_info(what, LOG_PARTITION(p->id), LOG_U64("peer", node.v),
@@ -86,7 +95,7 @@ static void follow_order(struct partition *p, struct place_order *o)
 		node_id node = o->wanted[i].node;
 
 		if (node.v != c->leader.v && configuration_has_member(c, node) &&
-		    (wants_to_leave(p, node) || has_worse_lanes(p, node)))
+		    (wants_to_leave(p, node) || is_worse_leader(p, node)))
 			o->wanted[i].ready = false;
 	}
 	take_step(p, place_next(c, o));

@@ -135,6 +135,26 @@ struct place_step place_next(const struct configuration *c, const struct place_o
 	return (struct place_step){ successor.v != 0 ? PLACE_HAND_OVER : PLACE_NOTHING, successor };
 }
 
+/* ---- penalties ---- */
+
+node_id place_better_leader(const struct configuration *c, partition_id p,
+			    const struct place_penalties *view)
+{
+	unsigned lowest = view->penalty(view->data, c->leader);
+	node_id best = { 0 };
+
+	for (unsigned i = 0; lowest > 0 && i < c->follower_count; i++) {
+		node_id node = c->followers[(i + p.v) % c->follower_count];
+		unsigned penalty = view->penalty(view->data, node);
+
+		if (penalty < lowest && view->may_win(view->data, node)) {
+			lowest = penalty;
+			best = node;
+		}
+	}
+	return best;
+}
+
 /* ---- too few members ---- */
 
 /* The place of a node, or of who was a member longest ago. */

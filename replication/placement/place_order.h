@@ -46,6 +46,21 @@ struct place_step {
  * nothing else happens, unless it is not wanted, or not there any more while another is. */
 struct place_step place_next(const struct configuration *c, const struct place_order *o);
 
+/* ---- penalties (G10, G12) ---- */
+
+/* How a leader sees the nodes, including itself. */
+struct place_penalties {
+	unsigned (*penalty)(const void *data, node_id node);
+	/* Returns true if the follower is settled and able to lead. */
+	bool (*may_win)(const void *data, node_id node);
+	const void *data;
+};
+
+/* Returns the follower with the lowest penalty below the leader's, or 0. The search starts at
+ * another follower in each partition, which spreads the leaderships. */
+node_id place_better_leader(const struct configuration *c, partition_id p,
+			    const struct place_penalties *view);
+
 /* ---- too few members for changes ---- */
 
 /* Who was a member when, as one replica has seen it, or its configurations say: the later, the less

@@ -262,6 +262,17 @@ static void make_plan(struct placer *p)
 
 /* ---- orders ---- */
 
+/* G12: the planned leader would only hand the partition back. */
+static bool is_held_by_penalty(const struct placer *p, unsigned id)
+{
+	const struct placer_options *o = &p->options;
+	node_id leader = p->configs[id].leader;
+
+	return o->leader_penalty != NULL && place_wants(&p->plan[id], leader) &&
+	       o->leader_penalty(o->data, p->plan[id].nodes[0]) >
+		       o->leader_penalty(o->data, leader);
+}
+
 /* A leader that came by a takeover may rest, unless it is not wanted at all: whoever was to lead
  * has just failed, or has given it away. */
 static node_id leader_now(const struct placer *p, unsigned id)
@@ -269,7 +280,8 @@ static node_id leader_now(const struct placer *p, unsigned id)
 	const struct progress *g = &p->progress[id];
 	bool rests = g->led_ms != 0 && p->now_ms < g->led_ms + PLACER_LEADER_REST_MILLISECONDS;
 
-	if (rests && place_wants(&p->plan[id], p->configs[id].leader))
+	if ((rests && place_wants(&p->plan[id], p->configs[id].leader)) ||
+	    is_held_by_penalty(p, id))
 		return (node_id){ 0 };
 	return p->plan[id].nodes[0];
 }
@@ -457,7 +469,8 @@ void placer_figures(const struct placer *p, struct placer_figures *ret)
 		ret->moving += p->configs[id].learner.v != 0;
 		if (planned && !is_as_planned(p, id))
 			ret->unfinished++;
-		else if (planned && p->configs[id].leader.v != p->plan[id].nodes[0].v)
+		else if (planned && p->configs[id].leader.v != p->plan[id].nodes[0].v &&
+			 !is_held_by_penalty(p, id))
 			ret->led_elsewhere++;
 	}
 }

@@ -28,6 +28,8 @@ struct placer_options {
 	uint64_t (*silent_since_ms)(void *data, node_id node);
 	/* Returns true if the node's lanes are worse than those of others (G10). May be NULL. */
 	bool (*is_impaired)(void *data, node_id node);
+	/* Returns the penalty that chooses leaders (G12). May be NULL. */
+	unsigned (*leader_penalty)(void *data, node_id node);
 	/* To the leader of `p`; may get lost. */
 	void (*send)(void *data, node_id leader, partition_id p, const struct place_order *o);
 	void *data;
@@ -87,7 +89,7 @@ struct placer_figures {
 	unsigned moving;     /* have a learner */
 	/* Only what the placer itself knows: */
 	unsigned unfinished;    /* differ from the plan in their members */
-	unsigned led_elsewhere; /* ... in their leader only */
+	unsigned led_elsewhere; /* ... in their leader only, and not because of a penalty */
 };
 
 void placer_figures(const struct placer *p, struct placer_figures *ret);

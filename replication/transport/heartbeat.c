@@ -27,10 +27,15 @@
 enum {
 	HEARTBEAT_MAGIC = 0x68627474,
 	ITEM_MAX_BYTES = 3 + 10 + 1, /* heartbeat_state.h, on the wire */
-	HEAD_MAX_BYTES = 1 + 10 + 2 + 3 + HEARTBEAT_LANES * 10,
+	LINKS_MAX_BYTES = 1 + 2 + 1 + LINK_SUSPECTS_MAX * 5,
+	/* Each channel has a mark and a count of large frames. */
+	HEAD_MAX_BYTES = 1 + 10 + 2 + LINKS_MAX_BYTES + 3 +
+			 HEARTBEAT_LANES * (1 + TRANSPORT_CHANNELS_MAX * 20),
 	INBOX_MAX = 4096,
 	FRAME_LEAST_BYTES = 4096, /* few partitions: how nodes meet is longer than their beats */
 	ROUND_NAP_NANOSECONDS = 100 * 1000,
+	SLOW_MILLISECONDS =
+		1000, /* a loop or a sync that takes this long unsettles the node (G12) */
 };
 static_assert(HEAD_MAX_BYTES + UINT16_MAX * ITEM_MAX_BYTES + SEAL_OVERHEAD_BYTES <=
 		      HEARTBEAT_FRAME_MAX_BYTES,
@@ -61,6 +66,7 @@ static void take_beat(struct heartbeat *h, struct heartbeat_peer *p, struct hear
 	heartbeat_publish_promise(p); /* HB3: before the answer is filled */
 	heartbeat_publish_beat(h, p, &f->list);
 	atomic_store(&p->lane_report, f->lane_report);
+	link_health_take_beat(p, f);
 	atomic_store(&p->sieve_ms, f->has_sieve ? now : 0);
 	atomic_store(&p->unheard_ms, 0);
 	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
@@ -86,6 +92,7 @@ static void take_answer(struct heartbeat *h, struct heartbeat_peer *p,
 	histogram_record_ns(h->round_trip, (now - p->state.answered_ms) * 1000000u);
 	expiry_clock_note_peer(f->time, p->state.answered_ms); /* before it counts for a lease */
 	heartbeat_publish_answer(h, p);
+	link_health_take_answer(h, p, f);
 	if (p->round == 0 || f->number < p->round)
 		return;
 	p->round = 0;
@@ -134,6 +141,7 @@ static void on_met(void *data, const struct seal_session_facts *facts)
 		 LOG_HEX("boot", facts->peer_boot.b, sizeof(facts->peer_boot.b)),
 		 LOG_U64("frames", facts->version));
 	heartbeat_state_restarted(&p->state, link_now_ms(h->link));
+	link_verdict_meet(&p->verdict, link_now_ms(h->link));
 	heartbeat_publish_nothing(p);
 	heartbeat_publish_boot(h, p, &facts->peer_boot);
 }
@@ -163,6 +171,7 @@ static void put_beat(struct heartbeat *h, struct heartbeat_peer *p, size_t room,
 		for (unsigned k = 0; k <= f.more_channels[i]; k++)
 			f.opened[i][k] = atomic_load(&p->proofs[i][k].opened);
 	}
+	link_health_put_beat(h, p, &f);
 	heartbeat_list_names(h, p->node, &f.list); /* HB5: after the clock was read */
 	bool fits = heartbeat_frame_put(&f, room, out);
 	assert(fits);
@@ -175,6 +184,7 @@ static void put_answer(struct heartbeat *h, struct heartbeat_peer *p, size_t roo
 
 	f.time = clock_real_seconds();
 	heartbeat_list_exceptions(h, &p->heard.list, &f.list);
+	link_health_put_answer(h, p, &f);
 	bool fits = heartbeat_frame_put(&f, room, out);
 	assert(fits);
 	heartbeat_list_free(&f.list);
@@ -229,23 +239,25 @@ static void ask_loop(struct heartbeat *h, unsigned i, uint64_t now)
 	inbox_force_one(loop_inbox(h->o.loops[i]), &probe->message);
 }
 
-static bool is_stuck_since(const struct heartbeat *h, uint64_t since, uint64_t now)
+static bool is_stuck_since(const struct heartbeat *h, uint64_t since, uint64_t now,
+			   uint64_t limit_ms)
 {
 	uint64_t from = since > h->clear_ms ? since : h->clear_ms;
 
-	return now >= from + HEARTBEAT_STUCK_MILLISECONDS;
+	return now >= from + limit_ms;
 }
 
 /* Who is stuck: "disk", "loop", or NULL. */
-static const char *find_stuck(const struct heartbeat *h, uint64_t now)
+static const char *find_stuck(const struct heartbeat *h, uint64_t now, uint64_t limit_ms)
 {
 	uint64_t disk = h->o.disk_busy_since_ms == NULL ? 0 : h->o.disk_busy_since_ms(h->o.data);
 
-	if (disk != 0 && is_stuck_since(h, disk, now))
+	if (disk != 0 && is_stuck_since(h, disk, now, limit_ms))
 		return "disk";
 	for (unsigned i = 0; i < h->o.loop_count; i++) {
 		const struct watch_loop *w = &h->loops[i];
-		if (atomic_load(&w->answered) != w->asked && is_stuck_since(h, w->asked_ms, now))
+		if (atomic_load(&w->answered) != w->asked &&
+		    is_stuck_since(h, w->asked_ms, now, limit_ms))
 			return "loop";
 	}
 	return NULL;
@@ -258,7 +270,7 @@ static void look_at_ourselves(struct heartbeat *h, uint64_t now)
 		for (unsigned i = 0; i < h->o.loop_count; i++)
 			ask_loop(h, i, now);
 	}
-	const char *stuck = find_stuck(h, now);
+	const char *stuck = find_stuck(h, now, HEARTBEAT_STUCK_MILLISECONDS);
 	if ((stuck != NULL) == atomic_load(&h->stopped))
 		return;
 	if (stuck == NULL)
@@ -328,7 +340,9 @@ static void on_tick(struct heartbeat *h, uint64_t now)
 		heartbeat_publish_silence(p);
 		beat(h, p, now);
 	}
+	h->judges_links = h->o.may_judge_links != NULL && h->o.may_judge_links(h->o.data);
 	lane_health_tick(h, now);
+	link_health_tick(h, now, late, find_stuck(h, now, SLOW_MILLISECONDS) != NULL);
 	atomic_store(&h->ticked_ms, now); /* after the silences: heartbeat_silent_since_ms() */
 }
 
@@ -425,6 +439,7 @@ static void run_set_peer(void *receiver, const struct link_command *c)
 	if (atomic_load(&p->present))
 		return;
 	heartbeat_state_init(&p->state, clock_boot_ms());
+	link_verdict_meet(&p->verdict, clock_boot_ms());
 	heartbeat_publish_silence(p);
 	atomic_store(&p->unheard_ms, clock_boot_ms());
 	atomic_store(&p->removed, false);
@@ -445,6 +460,7 @@ static void run_remove_peer(void *receiver, const struct link_command *c)
 	atomic_store(&p->removed, true); /* after its silence, which begins now */
 	p->answer_due = false;
 	p->silent = false;
+	link_health_forget(p);
 	heartbeat_publish_boot(h, p, NULL);
 }
 

@@ -58,10 +58,13 @@ struct heartbeat_options {
 	 * heartbeats'. */
 	unsigned (*channels)(void *data, enum peer_lane lane);
 	/* Returns true if all nodes know lane probes (lane_health.h). NULL: they do not.
-	 * Thread: the heartbeats', as for the next. */
+	 * Thread: the heartbeats', as for the next two. */
 	bool (*may_probe)(void *data);
+	/* The same for verdicts on links (link_health.h). */
+	bool (*may_judge_links)(void *data);
 	/* Implemented by transport_probe(). */
-	unsigned (*send_probe)(void *data, node_id peer, enum peer_lane lane, unsigned turn);
+	unsigned (*send_probe)(void *data, node_id peer, enum peer_lane lane, unsigned turn,
+			       bool is_large);
 	void *data;
 };
 

@@ -31,6 +31,10 @@ struct heartbeat_peer {
 	_Atomic unsigned more_channels[HEARTBEAT_LANES]; /* that it has, after the first */
 	_Atomic unsigned lane_report;                    /* its newest (lane_health.c) */
 	_Atomic enum lane_state lane_states[LANES];      /* from this node to it */
+	_Atomic enum link_state link_state;              /* link_health.h, as are the next four */
+	_Atomic unsigned link_penalty;
+	_Atomic bool is_unsettled;
+	_Atomic uint64_t bad_since_ms, alive_ms;
 	_Atomic uint64_t silent_since_ms;
 	_Atomic uint64_t sieve_ms;    /* when it last reported Sieve; 0: it has none */
 	_Atomic uint64_t unheard_ms;  /* when it was added; 0 after its first beat */
@@ -61,6 +65,9 @@ struct heartbeat_peer {
 	bool silent;
 	uint64_t redial_ms;
 	struct lane_probe probes[LANES];
+	struct link_verdict verdict;
+	bool reports_large; /* its beats count our large frames: */
+	uint64_t large_told[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
 };
 
 /* A partition that we lead. */
@@ -113,6 +120,8 @@ struct heartbeat {
 	struct counter *late;
 	struct lane_verdict verdicts[LANES];
 	unsigned heard_peers;
+	bool judges_links; /* FEATURE_BAD_LINKS applies */
+	struct link_survey survey;
 
 	/* The thread writes, anyone reads. */
 	_Atomic bool stopped;     /* we are stuck, and say so */
@@ -121,6 +130,8 @@ struct heartbeat {
 	_Atomic unsigned lane_faults;    /* this node's, as in a lane report */
 	_Atomic unsigned lowest_penalty; /* of this node and the peers that it hears */
 	_Atomic bool has_blocked_lane;   /* to or from any peer */
+	_Atomic unsigned link_penalty;   /* as in `survey`, as is the next */
+	_Atomic bool is_outcast;
 };
 
 /* NULL: it was never in the map. Thread: any. */
@@ -145,6 +156,23 @@ void lane_health_tick(struct heartbeat *h, uint64_t now_ms);
 unsigned lane_health_report(const struct heartbeat *h, const struct heartbeat_peer *p);
 /* Forgets the proofs of a peer that has restarted or was removed. */
 void lane_health_restart(struct heartbeat_peer *p);
+
+/* ---- link_health.c; thread: the heartbeats' ---- */
+
+/* Updates the verdicts. `is_late`: this tick is. `is_slow`: a loop or a sync is taking long. */
+void link_health_tick(struct heartbeat *h, uint64_t now_ms, bool is_late, bool is_slow);
+/* Completes a beat whose channels are filled in. */
+void link_health_put_beat(const struct heartbeat *h, const struct heartbeat_peer *p,
+			  struct heartbeat_frame *beat);
+void link_health_take_beat(struct heartbeat_peer *p, const struct heartbeat_frame *beat);
+/* Completes the answer to p->heard. */
+void link_health_put_answer(const struct heartbeat *h, const struct heartbeat_peer *p,
+			    struct heartbeat_frame *answer);
+/* The answer must have been taken into p->state. */
+void link_health_take_answer(const struct heartbeat *h, struct heartbeat_peer *p,
+			     const struct heartbeat_frame *answer);
+/* Drops the verdict on a peer that was removed. */
+void link_health_forget(struct heartbeat_peer *p);
 
 /* ---- publishing; thread: the heartbeats' ---- */
 

@@ -9,6 +9,7 @@
 enum { FLAG_STOPPED = 1, FLAG_LEAVING = 2, FLAG_FULL = 4, FLAG_SCARCE = 8 };
 enum { LANE_REPORT_SHIFT = 4, LANE_REPORT_MASK = (1 << HEARTBEAT_LANE_REPORT_BITS) - 1 };
 enum { FLAG_SIEVE = 1 << (LANE_REPORT_SHIFT + HEARTBEAT_LANE_REPORT_BITS) };
+enum { FLAG_LINKS = FLAG_SIEVE << 1, FLAG_SETTLED = FLAG_SIEVE << 2 };
 enum { FLAG_ITEM_STOPPED = 1, FLAG_ITEM_GONE = 2 };
 
 /* ---- lists ---- */
@@ -39,18 +40,36 @@ static void put_item(struct buf *out, const struct heartbeat_item *i, uint64_t *
 	*before = i->partition.v;
 }
 
+static void put_links(struct buf *out, const struct link_report *r)
+{
+	assert(r->suspects.count <= LINK_SUSPECTS_MAX);
+	buf_put_varint(out, r->state);
+	buf_put_varint(out, r->penalty);
+	buf_put_varint(out, r->suspects.count);
+	for (unsigned i = 0; i < r->suspects.count; i++)
+		buf_put_varint(out, r->suspects.nodes[i].v);
+}
+
+static void put_channel(struct buf *out, const struct heartbeat_frame *f, size_t lane,
+			unsigned channel)
+{
+	buf_put_varint(out, f->opened[lane][channel]);
+	if (f->has_links)
+		buf_put_varint(out, f->large[lane][channel]);
+}
+
 static void put_opened(struct buf *out, const struct heartbeat_frame *f)
 {
 	bool has_more = false;
 
 	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
-		buf_put_varint(out, f->opened[i][0]);
+		put_channel(out, f, i, 0);
 		has_more = has_more || f->more_channels[i] > 0;
 	}
 	for (size_t i = 0; has_more && i < HEARTBEAT_LANES; i++) {
 		buf_put_varint(out, f->more_channels[i]);
 		for (unsigned k = 1; k <= f->more_channels[i]; k++)
-			buf_put_varint(out, f->opened[i][k]);
+			put_channel(out, f, i, k);
 	}
 }
 
@@ -60,12 +79,15 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 	uint64_t before = 0;
 	unsigned flags = (f->stopped ? FLAG_STOPPED : 0) | (f->leaving ? FLAG_LEAVING : 0) |
 			 (f->full ? FLAG_FULL : 0) | (f->scarce ? FLAG_SCARCE : 0) |
-			 f->lane_report << LANE_REPORT_SHIFT | (f->has_sieve ? FLAG_SIEVE : 0);
+			 f->lane_report << LANE_REPORT_SHIFT | (f->has_sieve ? FLAG_SIEVE : 0) |
+			 (f->has_links ? FLAG_LINKS : 0) | (f->links.is_settled ? FLAG_SETTLED : 0);
 
 	assert(f->lane_report <= LANE_REPORT_MASK);
 	buf_putc(out, (char)f->kind);
 	buf_put_varint(out, f->number);
 	buf_put_varint(out, flags);
+	if (f->has_links)
+		put_links(out, &f->links);
 	buf_put_varint(out, f->list.count);
 	for (size_t i = 0; i < f->list.count; i++)
 		put_item(out, &f->list.items[i], &before);
@@ -107,11 +129,42 @@ static bool get_list(const uint8_t **at, const uint8_t *end, uint64_t count,
 	return true;
 }
 
+static bool get_links(const uint8_t **at, const uint8_t *end, uint64_t flags,
+		      struct heartbeat_frame *ret)
+{
+	uint64_t state, penalty, count, node;
+
+	ret->has_links = (flags & FLAG_LINKS) != 0;
+	if (!ret->has_links)
+		return true;
+	if (!varint_get(at, end, &state) || !varint_get(at, end, &penalty) ||
+	    !varint_get(at, end, &count) || state > LINK_SEVERED || penalty > HEARTBEAT_PEERS_MAX ||
+	    count > LINK_SUSPECTS_MAX)
+		return false;
+	ret->links = (struct link_report){ .state = (enum link_state)state,
+					   .penalty = (unsigned)penalty,
+					   .is_settled = (flags & FLAG_SETTLED) != 0,
+					   .suspects.count = (unsigned)count };
+	for (unsigned i = 0; i < count; i++) {
+		if (!varint_get(at, end, &node) || node > UINT32_MAX)
+			return false;
+		ret->links.suspects.nodes[i].v = (uint32_t)node;
+	}
+	return true;
+}
+
+static bool get_channel(const uint8_t **at, const uint8_t *end, size_t lane, unsigned channel,
+			struct heartbeat_frame *ret)
+{
+	return varint_get(at, end, &ret->opened[lane][channel]) &&
+	       (!ret->has_links || varint_get(at, end, &ret->large[lane][channel]));
+}
+
 static bool get_opened(const uint8_t **at, const uint8_t *end, struct heartbeat_frame *ret)
 {
 	ret->has_opened = *at < end;
 	for (size_t i = 0; ret->has_opened && i < HEARTBEAT_LANES; i++)
-		if (!varint_get(at, end, &ret->opened[i][0]))
+		if (!get_channel(at, end, i, 0, ret))
 			return false;
 	for (size_t i = 0; *at < end && i < HEARTBEAT_LANES; i++) {
 		uint64_t more;
@@ -120,7 +173,7 @@ static bool get_opened(const uint8_t **at, const uint8_t *end, struct heartbeat_
 			return false;
 		ret->more_channels[i] = (unsigned)more;
 		for (unsigned k = 1; k <= more; k++)
-			if (!varint_get(at, end, &ret->opened[i][k]))
+			if (!get_channel(at, end, i, k, ret))
 				return false;
 	}
 	return true; /* what follows is for later versions */
@@ -136,8 +189,8 @@ int heartbeat_frame_get(struct span in, struct heartbeat_frame *ret)
 		return ERR_BAD_INPUT;
 	f.kind = (enum heartbeat_kind) * at++;
 	if (!varint_get(&at, end, &f.number) || !varint_get(&at, end, &flags) ||
-	    !varint_get(&at, end, &count) || !get_list(&at, end, count, &f.list) ||
-	    !get_opened(&at, end, &f)) {
+	    !get_links(&at, end, flags, &f) || !varint_get(&at, end, &count) ||
+	    !get_list(&at, end, count, &f.list) || !get_opened(&at, end, &f)) {
 		heartbeat_list_free(&f.list);
 		return ERR_BAD_INPUT;
 	}

@@ -14,6 +14,7 @@
 #ifndef REPLICATION_TRANSPORT_HEARTBEAT_STATE_H
 #define REPLICATION_TRANSPORT_HEARTBEAT_STATE_H
 
+#include "replication/transport/link_verdict.h"
 #include "storage/base/buf.h"
 #include "storage/base/ids.h"
 #include "storage/base/limits.h"
@@ -47,7 +48,10 @@ enum { HEARTBEAT_LANE_REPORT_BITS = 6 };
 
 /* kind (1) | number, flags, count as varints | per item: partition (as a difference), version and
  * flags as varints | in a beat: a mark of each lane as a varint. Since FEATURE_BODY_LANE, if a
- * lane has several channels: for each lane the number of further channels and their marks. */
+ * lane has several channels: for each lane the number of further channels and their marks.
+ *
+ * Since FEATURE_BAD_LINKS, a flag announces two more parts, all varints. After the flags: the
+ * link's state, the penalty, the number of suspects and their ids. After each mark: `large`. */
 struct heartbeat_frame {
 	enum heartbeat_kind kind;
 	uint64_t number;      /* of the beat, from 1, in one incarnation of its sender */
@@ -65,6 +69,9 @@ struct heartbeat_frame {
 	bool has_opened;                         /* else it is of an older version */
 	unsigned more_channels[HEARTBEAT_LANES]; /* that the sender has, after the first */
 	uint64_t opened[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
+	bool has_links; /* otherwise the next two are zero */
+	struct link_report links;
+	uint64_t large[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX]; /* as in struct link_proof */
 };
 
 /* Append it. False: more than `room` bytes. */

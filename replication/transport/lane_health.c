@@ -127,8 +127,10 @@ void lane_health_restart(struct heartbeat_peer *p)
 static uint64_t mark_of(const struct heartbeat_peer *p, enum peer_lane lane, unsigned channel)
 {
 	assert(channel < TRANSPORT_CHANNELS_MAX);
-	return lane == LANE_HEARTBEAT ? p->state.answered_ms
-				      : atomic_load(&p->proofs[lane - LANE_CONTROL][channel].told);
+	if (lane == LANE_HEARTBEAT)
+		return p->state.answered_ms;
+	return p->reports_large ? p->large_told[lane - LANE_CONTROL][channel]
+				: atomic_load(&p->proofs[lane - LANE_CONTROL][channel].told);
 }
 
 static bool is_reliable(const struct heartbeat *h, const struct heartbeat_peer *p,
@@ -164,8 +166,10 @@ static bool probe_lane(struct heartbeat *h, struct heartbeat_peer *p, enum peer_
 		       uint64_t now_ms, bool may_send)
 {
 	struct lane_probe *probe = &p->probes[lane];
+	bool is_large = p->reports_large && lane != LANE_HEARTBEAT;
 	struct lane_observation o = { .now_ms = now_ms,
-				      .interval_ms = lane_probe_interval_ms(h->heard_peers),
+				      .interval_ms =
+					      lane_probe_interval_ms(h->heard_peers, is_large),
 				      .mark = mark_of(p, lane, probe->channel),
 				      .is_reliable = is_reliable(h, p, lane, now_ms) };
 	bool sends = lane_probe_observe(probe, &o) && (may_send || probe->is_outstanding);
@@ -173,8 +177,9 @@ static bool probe_lane(struct heartbeat *h, struct heartbeat_peer *p, enum peer_
 	publish_state(p, lane);
 	if (!sends)
 		return false;
-	unsigned channel =
-		lane == LANE_HEARTBEAT ? 0 : h->o.send_probe(h->o.data, p->node, lane, probe->turn);
+	unsigned channel = lane == LANE_HEARTBEAT ? 0
+						  : h->o.send_probe(h->o.data, p->node, lane,
+								    probe->turn, is_large);
 
 	lane_probe_sent(probe, channel, mark_of(p, lane, channel), now_ms);
 	return true;

@@ -2,11 +2,13 @@
 
 #include <assert.h>
 
-uint64_t lane_probe_interval_ms(unsigned peers)
+uint64_t lane_probe_interval_ms(unsigned peers, bool is_large)
 {
-	uint64_t spread_ms = (uint64_t)peers * LANE_PROBE_SPACING_MILLISECONDS;
+	uint64_t least_ms = is_large ? LANE_LARGE_PROBE_MILLISECONDS : LANE_PROBE_MILLISECONDS;
+	uint64_t spread_ms = (uint64_t)peers * (is_large ? LANE_LARGE_PROBE_SPACING_MILLISECONDS
+							 : LANE_PROBE_SPACING_MILLISECONDS);
 
-	return spread_ms > LANE_PROBE_MILLISECONDS ? spread_ms : LANE_PROBE_MILLISECONDS;
+	return spread_ms > least_ms ? spread_ms : least_ms;
 }
 
 static void update_state(struct lane_probe *p, const struct lane_observation *o)

@@ -3,7 +3,9 @@
  *
  * A probe is an empty message. It has arrived when the peer's heartbeats report another frame than
  * they did when it was sent (link_proof.h), so any other traffic proves the lane too. One probe is
- * outstanding at a time, and each success moves on to the next channel. */
+ * outstanding at a time, and each success moves on to the next channel.
+ *
+ * Since FEATURE_BAD_LINKS, probes are padded, and the marks count only large frames. */
 #ifndef REPLICATION_TRANSPORT_LANE_PROBE_H
 #define REPLICATION_TRANSPORT_LANE_PROBE_H
 
@@ -13,6 +15,8 @@
 enum {
 	LANE_PROBE_MILLISECONDS = 1000,
 	LANE_PROBE_SPACING_MILLISECONDS = 20, /* at most 50 probes a second in each lane */
+	LANE_LARGE_PROBE_MILLISECONDS = 2000,
+	LANE_LARGE_PROBE_SPACING_MILLISECONDS = 100, /* at most 91 kB a second in each lane */
 	/* Longer than it takes a node to report a stuck loop, which also stops the control lane. */
 	LANE_BLOCKED_MILLISECONDS = 5000,
 	LANE_PROOF_EXPIRY_MILLISECONDS = 10000, /* after the next probe was due */
@@ -42,7 +46,7 @@ struct lane_observation {
 };
 
 /* Returns the time between two probes of one lane to one peer. */
-uint64_t lane_probe_interval_ms(unsigned peers);
+uint64_t lane_probe_interval_ms(unsigned peers, bool is_large);
 /* Updates the state. Returns true if the caller must send a probe and call lane_probe_sent(). */
 bool lane_probe_observe(struct lane_probe *p, const struct lane_observation *o);
 /* `mark` is the peer's newest report of `channel`. */

@@ -59,8 +59,10 @@ static enum peer_drop take_hello(struct link *l, struct link_peer *p, const stru
 	/* N9: if only the peer's port is blocked, its challenges are all that can arrive. Reporting
 	 * them shows that this node's port is open. */
 	if (h->kind == FRAME_CHALLENGE && p->proof != NULL &&
-	    l->now_ms - p->opened_ms >= LINK_PROOF_MILLISECONDS)
+	    l->now_ms - p->opened_ms >= LINK_PROOF_MILLISECONDS) {
 		link_proof_opened(p->proof, link_mark(h->session, h->counter));
+		atomic_fetch_add_explicit(&p->proof->large, 1, memory_order_relaxed);
+	}
 	if (step.session)
 		install_session(l, p, &step);
 	if (step.reply) {
@@ -86,6 +88,9 @@ static enum peer_drop take_data(struct link *l, struct link_peer *p, const struc
 			p->opened_ms = l->now_ms;
 			if (p->proof != NULL)
 				link_proof_opened(p->proof, link_mark(h->session, h->counter));
+			if (p->proof != NULL && bytes >= LINK_LARGE_FRAME_BYTES)
+				atomic_fetch_add_explicit(&p->proof->large, 1,
+							  memory_order_relaxed);
 			l->user.take(l->user.data, seal_session_facts(p->sessions[i]), plain);
 		}
 		return drop;

@@ -14,12 +14,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+enum { LINK_LARGE_FRAME_BYTES = 9001 }; /* does not fit one packet, not even a jumbo frame (N9) */
+
 /* A data frame of a session: 0 is none, and in one session a later one is greater. */
 uint64_t link_mark(uint64_t session, uint64_t counter);
 
 /* Of one peer in one lane; the lane and the heartbeats share it. */
 struct link_proof {
 	_Atomic uint64_t opened;  /* the peer's newest frame that came; the lane writes it */
+	_Atomic uint64_t large;   /* counts its large frames and lone challenges; the same */
 	_Atomic uint64_t told;    /* ours, as the peer says; the heartbeats write it, as the next */
 	_Atomic uint64_t told_ms; /* when it said so last; 0: it never did, as older versions */
 	_Atomic uint64_t heard_since_ms; /* ... and since when it has, without a break */

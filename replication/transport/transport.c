@@ -152,11 +152,12 @@ struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
 }
 
 unsigned transport_probe(struct transport *t, node_id peer, struct boot_id boot,
-			 enum peer_lane lane, unsigned turn)
+			 enum peer_lane lane, unsigned turn, size_t bytes)
 {
-	struct transport_message *m = transport_message_new(0);
+	struct transport_message *m = transport_message_new(bytes);
 	unsigned channel = choose_channel(t, lane, peer, turn);
 
+	memset(m->at, 0, bytes);
 	m->node = peer;
 	m->boot = boot;
 	m->kind = TRANSPORT_PROBE;

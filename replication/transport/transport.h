@@ -143,10 +143,10 @@ void transport_message_free(struct transport_message *m);
  * one frame for each channel. While `lane` is blocked, the other lane takes the message (N9). */
 struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
 			      const struct transport_message *m);
-/* Sends an empty message in this lane, even if it is blocked, and returns its channel. Successive
- * values of `turn` cover all channels that carry messages to the peer. `boot` is the peer's
- * current incarnation. */
+/* Sends a message of `bytes` zeros in this lane, even if it is blocked, and returns its
+ * channel. Successive values of `turn` cover all channels that carry messages to the peer. `boot`
+ * is the peer's current incarnation. */
 unsigned transport_probe(struct transport *t, node_id peer, struct boot_id boot,
-			 enum peer_lane lane, unsigned turn);
+			 enum peer_lane lane, unsigned turn, size_t bytes);
 
 #endif

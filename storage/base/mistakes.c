@@ -27,6 +27,11 @@ const char *const mistake_names[] = {
 	"reservation-not-withdrawn", /* a domain frees a reservation whose op can still arrive */
 	"stays-but-arrives",         /* a refused MOVE is taken back without a Withdraw */
 	"rebuild-mixes-states",      /* a rebuild takes rows from replicas at different entries */
+	"bad-links-ignored",         /* they add nothing to the penalty */
+	"silence-needs-no-witness",  /* the link to a dead node is bad */
+	"verdict-never-grows",       /* one that recurs is as short as the first */
+	"unsettled-node-wins",       /* the penalty of a node that has just started is believed */
+	"small-frames-prove",        /* a lane counts as open although it drops large frames */
 	"chunk-overtaken",           /* a write passes an earlier one that waits for its chunk */
 	"chunk-not-synced",          /* a row names a chunk that is still being written */
 	"scope-of-first-record",     /* a load skips an entry by looking at its first record only */

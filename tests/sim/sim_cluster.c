@@ -1,14 +1,15 @@
 /* sim_cluster.c: a cluster of real replicas in a simulated world (sim_cluster/world.h).
  *
  *	sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | --mistakes] [--measure] [--verbose]
- *	            [--pair | --narrow]
+ *	            [--pair | --narrow | --links]
  *
  * A seed is a whole life: 16 seconds of misfortunes, then calm, in which everything must become
  * available again. Says the first seed that finds something, and what. With --mistake it is the
  * other way round: exit 0 if the mistake is found. --mistakes prints the table of all. --measure
  * only counts how long clients wait while something is missing, and how often members change.
  * --pair simulates two nodes instead of three to five, mostly with min_insync 1. --narrow
- * simulates links that are full or lose entries, and no other faults (sim_cluster/narrow.c). */
+ * simulates links that are full or lose entries, and no other faults (sim_cluster/narrow.c). --links
+ * simulates ten minutes with one bad link (sim_cluster/link_faults.c). */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/logfmt.h"
@@ -113,7 +114,7 @@ static void add(struct totals *t, const struct world *w)
 	t->slowest_seed = w->seed;
 }
 
-static bool is_pair, is_narrow;
+static bool is_pair, is_narrow, has_link_fault;
 static bool measures; /* how long clients wait, and finds nothing wrong with it */
 
 /* Empty: nothing was found. */
@@ -127,6 +128,7 @@ static void run_seed(uint64_t seed, bool verbose, struct totals *t, char why[sta
 	w->verbose = verbose;
 	w->is_pair = is_pair;
 	w->is_narrow = is_narrow;
+	w->has_link_fault = has_link_fault;
 	w->measures = measures;
 	w->chatty = verbose && getenv("SIM_MESSAGES") != NULL;
 	world_run(w);
@@ -255,7 +257,7 @@ static int find_bugs(uint64_t from, uint64_t to, bool verbose)
 static int usage(void)
 {
 	fprintf(stderr, "usage: sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | "
-			"--mistakes] [--measure] [--verbose] [--pair | --narrow]\n");
+			"--mistakes] [--measure] [--verbose] [--pair | --narrow | --links]\n");
 	return 2;
 }
 
@@ -283,6 +285,8 @@ int main(int argc, char **argv)
 			is_pair = true;
 		} else if (strcmp(argv[i], "--narrow") == 0) {
 			is_narrow = true;
+		} else if (strcmp(argv[i], "--links") == 0) {
+			has_link_fault = true;
 		} else if (strcmp(argv[i], "--verbose") == 0) {
 			verbose = true;
 		} else {

@@ -17,7 +17,8 @@ STORE = FAMILIES["store"] + ["pause", "pause-standby"]  # A pause outlasts the r
 JUSTIFIED = {
     "peer unreachable: no heartbeats": NODE_ABSENT + ["add-node"],  # joined, but not started
     "messages to a peer do not arrive": FAMILIES["network"],
-    "a cluster port of a peer is unreachable": ["lossy"],  # TCP backs off, but heartbeats arrive.
+    "a cluster port of a peer is unreachable": ["lossy", "drop-large"],  # Heartbeats arrive.
+    "the link to a peer is bad": ["cut-peer", "flap-peer", "drop-large", "lossy"],
     "snapshot transfer incomplete": NODE_ABSENT,
     "replica is outdated, and must rejoin": NODE_ABSENT,
     "waiting for another in-sync replica": KILLS,

@@ -24,6 +24,7 @@ struct town {
 	uint64_t revisions[TOWN_NODES + 1];
 	struct node_row rows[TOWN_NODES + 1];
 	bool dead[TOWN_NODES + 1], impaired[TOWN_NODES + 1];
+	unsigned penalties[TOWN_NODES + 1];
 	uint64_t silent_since[TOWN_NODES + 1];
 	struct configuration configs[TOWN_PARTITIONS];
 	unsigned joining[TOWN_PARTITIONS]; /* ticks that its learner still needs */
@@ -45,6 +46,11 @@ static uint64_t town_silent_since(void *data, node_id node)
 static bool town_is_impaired(void *data, node_id node)
 {
 	return ((const struct town *)data)->impaired[node.v];
+}
+
+static unsigned town_leader_penalty(void *data, node_id node)
+{
+	return ((const struct town *)data)->penalties[node.v];
 }
 
 static void town_news(struct town *t, unsigned p)
@@ -180,6 +186,7 @@ static struct town *town_new(unsigned nodes)
 		.coordinator = &t->coordinator,
 		.silent_since_ms = town_silent_since,
 		.is_impaired = town_is_impaired,
+		.leader_penalty = town_leader_penalty,
 		.send = town_send,
 		.data = t,
 	};
@@ -376,6 +383,31 @@ START_TEST(an_impaired_node_gets_no_replicas_and_leads_nothing)
 	ck_assert(node_at(t, 3).here);
 	ck_assert_uint_eq(node_at(t, 3).replicas + node_at(t, 3).learns, 0);
 	t->impaired[3] = false;
+	pass(t, 200);
+	ck_assert_uint_ge(node_at(t, 3).leads, 51);
+	town_free(t);
+}
+END_TEST
+
+START_TEST(a_node_with_a_bad_link_gets_its_replicas_but_leads_nothing)
+{
+	struct town *t = town_new(5);
+	struct placer_figures figures;
+
+	town_event(t, COORDINATOR_PLACER_WON, 0);
+	pass(t, 5);
+	unsigned replicas = node_at(t, 3).replicas;
+
+	die(t, 3);
+	pass(t, 50);
+	t->dead[3] = false;
+	t->penalties[3] = 1;
+	pass(t, 2 * PLACER_LEADER_REST_MILLISECONDS / PLACER_TICK_MILLISECONDS);
+	ck_assert_uint_eq(node_at(t, 3).replicas, replicas);
+	ck_assert_uint_eq(node_at(t, 3).leads, 0);
+	placer_figures(t->placer, &figures);
+	ck_assert_uint_eq(figures.unfinished + figures.led_elsewhere, 0);
+	t->penalties[3] = 0;
 	pass(t, 200);
 	ck_assert_uint_ge(node_at(t, 3).leads, 51);
 	town_free(t);
@@ -643,6 +675,7 @@ int main(void)
 	tcase_add_test(c, a_node_comes_and_goes);
 	tcase_add_test(c, a_restart_is_quick);
 	tcase_add_test(c, an_impaired_node_gets_no_replicas_and_leads_nothing);
+	tcase_add_test(c, a_node_with_a_bad_link_gets_its_replicas_but_leads_nothing);
 	tcase_add_test(c, who_is_gone_for_long_is_replaced);
 	tcase_add_test(c, a_placer_that_is_elected_goes_on);
 	tcase_add_test(c, a_dead_leader_holds_up_nobody);

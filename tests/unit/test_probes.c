@@ -28,7 +28,7 @@ static enum lane_state pass(struct lane_scene *s, uint64_t ms)
 {
 	for (uint64_t end_ms = s->now_ms + ms; s->now_ms < end_ms;) {
 		s->now_ms += TICK_MILLISECONDS;
-		struct lane_observation o = { s->now_ms, lane_probe_interval_ms(s->peers),
+		struct lane_observation o = { s->now_ms, lane_probe_interval_ms(s->peers, false),
 					      s->marks[s->probe.channel], !s->is_late };
 		if (!lane_probe_observe(&s->probe, &o))
 			continue;

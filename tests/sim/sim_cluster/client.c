@@ -12,7 +12,9 @@ void client_on_map(struct sim_node *n, const struct configuration *c)
  * at one that could serve counts there, too (avail.c). */
 static struct sim_node *front_end(struct world *w, struct client *k, bool again)
 {
-	if (k->via == 0 || !w->nodes[k->via].up || per_mille(w, again ? 50 : 10)) {
+	if (w->has_link_fault && !w->calm) { /* every node has a client, which stays there */
+		k->via = 1 + k->op.client % w->node_count;
+	} else if (k->via == 0 || !w->nodes[k->via].up || per_mille(w, again ? 50 : 10)) {
 		if ((w->could >> k->via & 1) == 0)
 			k->since = w->now;
 		k->via = 1 + (unsigned)sim_below(&w->random, w->node_count);
@@ -29,10 +31,13 @@ static struct event *ask(struct world *w, const struct client *k, bool again)
 
 	node_id others[CONFIGURATION_OTHERS_MAX];
 	unsigned count = configuration_others(&n->map, others);
+	/* Where waits are measured closely, it keeps to a leader that it hears (O7). */
+	bool strays = !w->has_link_fault ||
+		      (to != k->via && node_ms(w, n) > n->hearts[to].heard_ms + 1000);
 
-	if (again && count > 0 && per_mille(w, 500))
+	if (again && count > 0 && per_mille(w, 500) && strays)
 		to = others[sim_below(&w->random, count)].v;
-	if (per_mille(w, w->calm ? 10 : 50))
+	if (per_mille(w, w->calm ? 10 : 50) && !w->has_link_fault)
 		to = 1 + (unsigned)sim_below(&w->random, w->node_count);
 	return n->up ? net_event(w, EV_REQUEST, k->via, to) : NULL;
 }
@@ -143,5 +148,6 @@ void client_on_answer(struct world *w, const struct event *e)
 	k->seen[k->op.key] = e->result.modseq;
 	k->busy = false;
 	timer(w, e->op.op.client,
-	      per_mille(w, 700) ? between(w, MS, 20 * MS) : between(w, 20 * MS, 400 * MS));
+	      per_mille(w, w->has_link_fault ? 0 : 700) ? between(w, MS, 20 * MS)
+							: between(w, 20 * MS, 400 * MS));
 }

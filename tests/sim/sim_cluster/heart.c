@@ -43,6 +43,7 @@ static void beat(struct world *w, struct sim_node *n, unsigned to)
 	e->flag = stopped != 0;
 	e->stuck = n->stuck;
 	e->full = w->now < n->full_until;
+	verdicts_put_beat(n, e);
 }
 
 static bool loops_are_stuck(const struct world *w, const struct sim_node *n)
@@ -68,6 +69,7 @@ static void look_at_disk(struct world *w, struct sim_node *n)
 void heart_on_timer(struct world *w, struct sim_node *n)
 {
 	look_at_disk(w, n);
+	verdicts_tick(w, n);
 	for (unsigned i = 1; i <= w->node_count; i++)
 		if (i != n->id.v)
 			beat(w, n, i);
@@ -75,7 +77,7 @@ void heart_on_timer(struct world *w, struct sim_node *n)
 }
 
 /* Another incarnation: what the former said is void. */
-static void meet(struct sim_heart *h, uint64_t boot)
+static void meet(struct sim_heart *h, uint64_t boot, uint64_t now_ms)
 {
 	if (h->peer_boot == boot)
 		return;
@@ -84,6 +86,8 @@ static void meet(struct sim_heart *h, uint64_t boot)
 	h->stuck = h->full = false;
 	h->stopped_version = 0;
 	h->names = 0;
+	link_verdict_meet(&h->verdict, now_ms);
+	lane_probe_restart(&h->probe);
 }
 
 void heart_on_beat(struct world *w, struct sim_node *n, const struct event *e)
@@ -92,7 +96,7 @@ void heart_on_beat(struct world *w, struct sim_node *n, const struct event *e)
 
 	if (h->peer_boot != e->other_boot && w->nodes[e->from].boot != e->other_boot)
 		return; /* of a dead incarnation: its key is unknown by now */
-	meet(h, e->other_boot);
+	meet(h, e->other_boot, node_ms(w, n));
 	if (e->number <= h->heard_number)
 		return;
 	h->heard_number = e->number;
@@ -101,12 +105,14 @@ void heart_on_beat(struct world *w, struct sim_node *n, const struct event *e)
 	h->full = e->full;
 	h->stopped_version = e->flag ? e->version : 0;
 	h->names = e->version;
+	verdicts_on_beat(n, e);
 	struct event *a = net_event(w, EV_BEAT_ANSWER, n->id.v, e->from);
 
 	if (a == NULL)
 		return;
 	a->number = e->number;
 	a->other_boot = e->other_boot;
+	verdicts_put_answer(w, n, e, a);
 	a->flag = replica_promises(&n->r) == e->version;
 	if (mistake_active("promise-in-any-version"))
 		a->flag = replica_promises(&n->r) != 0;
@@ -126,7 +132,7 @@ void heart_on_answer(struct world *w, struct sim_node *n, const struct event *e)
 	    e->number + BEATS_KEPT <= h->number)
 		return;
 	h->answered = e->number;
-	(void)w;
+	verdicts_on_answer(w, n, e);
 	if (!e->flag || h->named[e->number % BEATS_KEPT] == 0)
 		return;
 	h->promise_ms = h->sent_ms[e->number % BEATS_KEPT];

@@ -250,6 +250,7 @@ void node_start(struct world *w, struct sim_node *n)
 	n->boot = sim_next(&w->random) | 1;
 	n->paused_until = 0;
 	memset(n->hearts, 0, sizeof(n->hearts));
+	n->survey = (struct link_survey){ 0 };
 	n->asked = false;
 	n->useless_appends = 0;
 	n->promise.began = d->adopted;

@@ -4,6 +4,8 @@
  * left. Beside that there are people with wishes, and nodes that want to leave. */
 #include "tests/sim/sim_cluster/world.h"
 
+#include "storage/base/mistakes.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,9 +29,25 @@ struct sim_placer {
 static uint64_t silent_since(void *data, node_id node)
 {
 	const struct sim_placer *p = data;
+	const struct link_verdict *v = &p->n->hearts[node.v].verdict;
 	uint64_t heard = p->n->hearts[node.v].heard_ms;
 
+	if (link_verdict_state(v, p->n->survey.now_ms) != LINK_GOOD &&
+	    link_verdict_alive_ms(v) > heard)
+		heard = link_verdict_alive_ms(v);
 	return heard > p->n->started_ms ? heard : p->n->started_ms;
+}
+
+static unsigned penalty_of(const void *data, node_id node)
+{
+	const struct sim_placer *p = data;
+
+	return verdicts_penalty(p->n, node);
+}
+
+static unsigned leader_penalty(void *data, node_id node)
+{
+	return penalty_of(data, node);
 }
 
 static void send_order(void *data, node_id leader, partition_id id, const struct place_order *o)
@@ -137,6 +155,35 @@ static void rescue(struct world *w, struct sim_node *n, const struct place_order
 	take_step(w, n, place_rescue(&n->r.config, &r));
 }
 
+/* As replication/partition/place_carry.c does. */
+static void follow_order(struct world *w, struct sim_node *n, struct place_order o)
+{
+	for (unsigned i = 0; i < o.count; i++)
+		if (configuration_has_member(&n->r.config, o.wanted[i].node) &&
+		    verdicts_penalty(n, o.wanted[i].node) > verdicts_penalty(n, n->id))
+			o.wanted[i].ready = false;
+	take_step(w, n, place_next(&n->r.config, &o));
+}
+
+static bool may_win(const void *data, node_id node)
+{
+	const struct sim_placer *p = data;
+
+	return is_usable(data, node) && (p->n->hearts[node.v].verdict.reported.is_settled ||
+					 mistake_active("unsettled-node-wins"));
+}
+
+/* As partition_avoid_blocked_lanes() does. */
+static void avoid_bad_links(struct world *w, struct sim_node *n)
+{
+	struct place_penalties view = { penalty_of, may_win, n->placer };
+	node_id heir =
+		place_better_leader(&n->r.config, (partition_id){ (uint16_t)w->seed }, &view);
+
+	if (heir.v != 0 && n->r.state == REPLICA_LEADING)
+		take_step(w, n, (struct place_step){ PLACE_HAND_OVER, heir });
+}
+
 void place_on_order(struct world *w, struct sim_node *n, const struct event *e)
 {
 	const struct configuration *c = &n->r.config;
@@ -146,7 +193,7 @@ void place_on_order(struct world *w, struct sim_node *n, const struct event *e)
 	if (replica_lacks_members(&n->r))
 		rescue(w, n, &e->place);
 	else if (n->rescued_at == 0 || w->now >= n->rescued_at + PLACE_RESCUED_MILLISECONDS * MS)
-		take_step(w, n, place_next(c, &e->place));
+		follow_order(w, n, e->place);
 }
 
 /* People, and nodes that are about to stop. */
@@ -183,6 +230,7 @@ void place_tick(struct world *w, struct sim_node *n)
 	placer_tick(p->placer, node_ms(w, n));
 	if (c->leader.v != n->id.v)
 		return;
+	avoid_bad_links(w, n);
 	if (replica_lacks_members(&n->r)) {
 		n->rescued_at = w->now;
 		rescue(w, n, NULL);
@@ -202,6 +250,7 @@ void place_start(struct world *w, struct sim_node *n)
 		.gone_ms = GONE_SECONDS * 1000,
 		.coordinator = &p->nobody,
 		.silent_since_ms = silent_since,
+		.leader_penalty = leader_penalty,
 		.send = send_order,
 		.data = p,
 	};

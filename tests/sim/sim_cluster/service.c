@@ -38,8 +38,9 @@ static void begin_read(struct world *w, struct sim_node *n, const struct waiting
 		return;
 	/* The process may stand still between the two halves. */
 	e = node_event(w, n, EV_READ,
-		       per_mille(w, w->calm ? 0 : 30) ? between(w, 1, 3 * SECOND)
-						      : between(w, 1, 2 * MS));
+		       per_mille(w, w->calm || w->has_link_fault ? 0 : 30)
+			       ? between(w, 1, 3 * SECOND)
+			       : between(w, 1, 2 * MS));
 	e->op = *op;
 	e->result = *r;
 	e->point = at;

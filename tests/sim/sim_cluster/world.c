@@ -126,7 +126,7 @@ static uint64_t travel(struct world *w)
 struct event *net_event_after(struct world *w, enum event_kind kind, unsigned from, unsigned to,
 			      uint64_t delay)
 {
-	if (w->cut[from][to] || per_mille(w, w->loss))
+	if (w->cut[from][to] || w->now < w->dialing_until[from][to] || per_mille(w, w->loss))
 		return NULL;
 	if (w->now < w->mute_until[from][to] && kind != EV_BEAT && kind != EV_BEAT_ANSWER)
 		return NULL;
@@ -186,6 +186,8 @@ static void carry_out(struct world *w, struct event *e)
 	case EV_TROUBLE: trouble_on_event(w); return;
 	case EV_ROLLBACK: rollback_on_event(w, e); return;
 	case EV_LOOK: avail_on_look(w); return;
+	case EV_LINK_FAULT: link_fault_on_event(w); return;
+	case EV_LINK_LOOK: link_fault_on_look(w); return;
 	case EV_START: start_again(w, e); return;
 	case EV_RECOVER: recover_on_event(w); return;
 	}
@@ -236,7 +238,8 @@ static void happen(struct world *w, struct event *e)
 	w->now = e->at;
 	if (++w->events > EVENTS_MAX)
 		check_fail(w, "live", "messages without end");
-	if (n != NULL && (!n->up || (e->boot != 0 && e->boot != n->boot))) {
+	if (n != NULL &&
+	    (!n->up || (e->boot != 0 && e->boot != n->boot) || link_fault_drops(w, e))) {
 		event_free(w, e);
 		return;
 	}
@@ -259,12 +262,14 @@ static void choose_kind(struct world *w)
 	w->doubles = per_mille(w, 200) ? 100 : 10;
 	w->min_insync = per_mille(w, 850) ? 2 : 1;
 	w->frame = per_mille(w, 300) ? 2 : per_mille(w, 300) ? 300 : 20;
+	if (w->has_link_fault && w->frame == 2)
+		w->frame = 20; /* an upload would delay clients as long as a fault does */
 	w->uploads = per_mille(w, 300) ? 150 : 20;
 	w->restless = per_mille(w, 300) ? 300 : 30;
 	w->blind = per_mille(w, 300) ? 1000 : 300;
 	w->strict = per_mille(w, 100);
-	w->rolls_back = w->seed % 8 == 1;
-	w->patient = per_mille(w, 300) || w->rolls_back;
+	w->rolls_back = w->seed % 8 == 1 && !w->has_link_fault;
+	w->patient = per_mille(w, 300) || w->rolls_back || w->has_link_fault;
 	if (w->patient)
 		w->restless = w->blind = 0;
 	w->forgets = !w->patient && w->seed % 4 == 0;
@@ -287,9 +292,10 @@ static void found(struct world *w)
 		w->min_insync = per_mille(w, 750) ? 1 : 2;
 		w->etcd.followers[--w->etcd.follower_count] = (node_id){ 0 };
 	}
-	if (w->seed % 16 == 13 && w->node_count > 3)
+	if (w->seed % 16 == 13 && w->node_count > 3 && !w->has_link_fault)
 		w->min_insync = 3; /* two members are too few, and enough while it grows */
-	if (w->seed % 8 == 5 && !w->is_narrow) /* the first node of a cluster begins alone */
+	/* The first node of a cluster begins alone. */
+	if (w->seed % 8 == 5 && !w->is_narrow && !w->has_link_fault)
 		w->etcd = (struct configuration){ .version = 1,
 						  .leader = { 1 },
 						  .growing = w->min_insync > 1 };
@@ -348,10 +354,11 @@ static void settle(struct world *w)
 	check_fail(w, "live", "not available %d s after the faults have stopped", CALM_SECONDS);
 }
 
-void world_run(struct world *w)
+/* Returns when the faults stop. */
+static uint64_t plan_faults(struct world *w)
 {
-	w->random.state = w->seed;
-	found(w);
+	if (w->has_link_fault)
+		return link_fault_plan(w);
 	if (w->rolls_back)
 		world_event(w, EV_ROLLBACK, 2 * SECOND);
 	else if (!w->patient)
@@ -360,7 +367,14 @@ void world_run(struct world *w)
 		trouble_plan(w);
 	if (w->patient && !w->is_narrow)
 		world_event(w, EV_LOOK, SECOND);
-	if (!run_until(w, (w->patient ? TROUBLES_SECONDS : FAULTS_SECONDS) * (uint64_t)SECOND))
+	return (w->patient ? TROUBLES_SECONDS : FAULTS_SECONDS) * (uint64_t)SECOND;
+}
+
+void world_run(struct world *w)
+{
+	w->random.state = w->seed;
+	found(w);
+	if (!run_until(w, plan_faults(w)))
 		return;
 	fault_calm(w);
 	settle(w);

@@ -13,6 +13,8 @@
 
 #include "replication/placement/placer.h"
 #include "replication/replica/replica.h"
+#include "replication/transport/lane_probe.h"
+#include "replication/transport/link_verdict.h"
 
 enum {
 	NODES_MAX = 5,
@@ -82,6 +84,12 @@ struct sim_heart {       /* what one node knows of another one */
 	uint64_t stopped_version;
 	uint64_t names; /* the version in which it says to lead, or to have stopped */
 	uint64_t promise_ms, promise_version;
+
+	/* verdicts.c. One lane stands for both. */
+	struct link_verdict verdict;
+	struct lane_probe probe;
+	uint64_t probes_taken, probes_told; /* of the peer's; of ours, as it reports */
+	bool is_blocked_from;
 };
 
 /* ---- nodes ---- */
@@ -115,6 +123,7 @@ struct sim_node {
 	struct sim_disk copy; /* of `disk`, if has_copy */
 	bool has_copy;
 	struct sim_heart hearts[NODES_MAX + 1];
+	struct link_survey survey;
 
 	/* Ops: as replication/partition/partition.c. */
 	struct waiting_op waiting[WAITING_MAX];
@@ -198,6 +207,8 @@ enum event_kind {
 	EV_TROUBLE,
 	EV_ROLLBACK,
 	EV_LOOK,
+	EV_LINK_FAULT,
+	EV_LINK_LOOK,
 	EV_START,
 	EV_RECOVER, /* somebody tries to make etcd anew */
 };
@@ -223,6 +234,11 @@ struct event {
 			struct configuration config;
 		};
 		struct place_order place;
+		struct { /* EV_BEAT, EV_BEAT_ANSWER */
+			struct link_report links;
+			uint64_t probes_taken;
+			bool is_blocked;
+		};
 		struct { /* clients' */
 			struct waiting_op op;
 			struct result result;
@@ -244,6 +260,25 @@ struct client {
 };
 
 /* ---- the world ---- */
+
+enum link_fault_kind {
+	FAULT_CUT,
+	FAULT_SIZE, /* large frames are dropped */
+	FAULT_FLAPS,
+	FAULT_RARE_FLAPS,
+	FAULT_CUT_AND_RESTARTS,
+	FAULT_OF_NODES, /* all links are good */
+};
+
+struct link_fault {
+	enum link_fault_kind kind;
+	unsigned a, b;
+	bool is_one_way;   /* from a to b */
+	uint64_t down, up; /* of each flap */
+	unsigned events;
+	uint64_t began, version; /* 0: it has not begun */
+	uint64_t serves_at;      /* from then on, every client must be served */
+};
 
 struct committed {
 	uint64_t version;
@@ -272,7 +307,10 @@ struct world {
 	bool cut[NODES_MAX + 1][NODES_MAX + 1];
 	/* Until then messages are lost on their way, and heartbeats are not. */
 	uint64_t mute_until[NODES_MAX + 1][NODES_MAX + 1];
-	unsigned loss, slow; /* per mille */
+	uint64_t dialing_until[NODES_MAX + 1][NODES_MAX + 1]; /* until then everything is lost */
+	unsigned loss, slow;                                  /* per mille */
+	bool has_link_fault;                                  /* a life of link_faults.c */
+	struct link_fault link_fault;
 
 	/* What kind of world it is, per mille if nothing else is said. */
 	unsigned doubles;
@@ -401,6 +439,29 @@ void service_deposed(struct sim_node *n);
 void heart_on_timer(struct world *w, struct sim_node *n);
 void heart_on_beat(struct world *w, struct sim_node *n, const struct event *e);
 void heart_on_answer(struct world *w, struct sim_node *n, const struct event *e);
+
+/* ---- verdicts.c ---- */
+
+void verdicts_tick(struct world *w, struct sim_node *n);
+/* These fill in a beat to a peer, and the answer to one. */
+void verdicts_put_beat(const struct sim_node *n, struct event *beat);
+void verdicts_put_answer(const struct world *w, const struct sim_node *n, const struct event *beat,
+			 struct event *answer);
+void verdicts_on_beat(struct sim_node *n, const struct event *beat);
+void verdicts_on_answer(const struct world *w, struct sim_node *n, const struct event *answer);
+/* Returns the penalty of a node as n sees it (G12). */
+unsigned verdicts_penalty(const struct sim_node *n, node_id node);
+
+/* ---- link_faults.c ---- */
+
+/* Returns when the fault ends. */
+uint64_t link_fault_plan(struct world *w);
+void link_fault_on_event(struct world *w);
+void link_fault_on_look(struct world *w);
+/* Returns true if a large frame is lost, which also stalls its connection. */
+bool link_fault_drops_large(struct world *w, unsigned from, unsigned to);
+/* The same for an event, which may not be large. */
+bool link_fault_drops(struct world *w, const struct event *e);
 
 /* ---- disk.c ---- */
 
