@@ -37,10 +37,28 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodedown
           procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#replacing-a-node
 
+      # The verdict outlasts each interruption, so a flapping link does not reset this alert.
+      - alert: TidemarkLinkBad
+        expr: max by (job, link) (tidemark_link_state) > 0
+        for: 45s
+        labels: {severity: critical, problem: bad-link}
+        annotations:
+          summary: "The link between the nodes {{ $labels.link }} is bad:
+            {{ if ge $value 4.0 }}large packets are lost{{ else if ge $value 3.0 }}heartbeats are
+            lost{{ else if ge $value 2.0 }}heartbeats are often late{{ else }}it has failed
+            repeatedly{{ end }}"
+          condition: The link between two running nodes is cut, flaps or drops large packets.
+          description: >-
+            Replicas that reach both nodes lead their partitions, and mail may become unavailable
+            if one of those fails. Check the cables, switches, routes, firewalls and the MTU between
+            the two nodes. The alert ends at most 10 minutes after the repair.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarklinkbad
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-bad-link
+
       - alert: TidemarkNodesCutOff
         expr: tidemark_peers_silent > 0
         for: 3m
-        labels: {severity: critical, problem: network, covered_by: node-down no-leader}
+        labels: {severity: critical, problem: network, covered_by: node-down bad-link}
         annotations:
           summary: "Node {{ $labels.instance }} cannot reach {{ $value }} other nodes"
           condition: A node cannot reach other nodes.
@@ -66,7 +84,7 @@ groups:
       - alert: TidemarkPortBlocked
         expr: tidemark_lane_blocked_peers{direction="out"} > 0
         for: 1m
-        labels: {severity: critical, problem: network}
+        labels: {severity: critical, problem: network, covered_by: bad-link}
         annotations:
           summary: "{{ $labels.instance }} cannot reach the {{ $labels.lane }} port of {{ $value }}
             running nodes"

@@ -6,6 +6,7 @@
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
 #include "server/status/cluster_view.h"
+#include "server/status/link_report.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/metrics.h"
@@ -101,6 +102,8 @@ static void list_lanes(const struct node *n, const struct cluster_view *v, json_
 	for (unsigned i = 0; i < count; i++) {
 		bool is_unknown = false;
 
+		if (link_report_explains_lanes(h, peers[i]))
+			continue;
 		for (enum peer_lane lane = 0; lane < LANES && is_heard(h, peers[i], now_ms);
 		     lane++) {
 			enum lane_state state = lane_health_to(h, peers[i], lane);
@@ -161,9 +164,10 @@ json_t *probe_report(const struct node *n, const struct cluster_view *v)
 		if (stall != NULL)
 			(void)json_array_append_new(stalled, stall);
 	}
-	return json_pack("{s:s, s:s, s:o, s:o, s:o}", "disk",
+	return json_pack("{s:s, s:s, s:o, s:o, s:o, s:o}", "disk",
 			 disks[disk_probe_health(n->disk_probe)], "why", why == NULL ? "" : why,
-			 "blocked", blocked, "unproven", unproven, "stalled", stalled);
+			 "blocked", blocked, "unproven", unproven, "stalled", stalled, "links",
+			 link_report_json(n));
 }
 
 /* ---- metrics ---- */
@@ -206,6 +210,7 @@ static void collect_probes(void *data, struct metrics *into)
 		  disk == DISK_WORKING);
 	for (enum peer_lane lane = 0; lane < LANES && probes_lanes(n); lane++)
 		collect_lane(n, lane, into);
+	link_report_metrics(n, into);
 }
 
 void probe_metrics(struct metrics *m, struct node *n)

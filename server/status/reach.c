@@ -3,6 +3,7 @@
 #include "replication/node.h"
 #include "replication/partition/peers.h"
 #include "replication/transport/lane_health.h"
+#include "replication/transport/link_health.h"
 #include "server/status/cluster_view.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
@@ -76,6 +77,8 @@ const char *reach_trouble(struct reach *r)
 	}
 	if ((r->lacking_ms != 0 && r->is_cut_off) || has_lost_both_lanes(r->node))
 		why = "cut off from most of the other nodes";
+	else if (link_health_is_outcast(peers_heartbeat(r->node->peers)))
+		why = "the links to most of the other nodes are bad";
 	else if (r->lacking_ms != 0 && now - r->lacking_ms >= TAKEOVER_PATIENCE_MILLISECONDS)
 		why = "most accounts are unavailable";
 	(void)pthread_mutex_unlock(&r->lock);

@@ -41,7 +41,12 @@ FAILURES = {
                   "EtcdShortOfMembers@a MailDeferred", "NodeDown@c"),
     "isolated-node": ("NodesCutOff@a NodesCutOff@c PartitionWithoutLeader@c EtcdAway@c "
                       "MailDeferred LoginsUnavailable CopiesMissing@a ErasureOverdue@c "
-                      "ClientMemoryShort@c", "PartitionWithoutLeader@c"),
+                      "ClientMemoryShort@c",
+                      "NodesCutOff@a NodesCutOff@c PartitionWithoutLeader@c"),
+    "bad-link": ("LinkBad NodesCutOff@a NodesCutOff@b PortBlocked@a EtcdShortOfMembers@a",
+                 "LinkBad"),
+    "bad-link-without-leader": ("LinkBad NodesCutOff@a PartitionWithoutLeader@a",
+                                "LinkBad PartitionWithoutLeader@a"),
     "full-disk": ("DiskFull@a DiskAlmostFull@a DiskFillsUp@a BackupOld@a MailDeferred "
                   "ErasureOverdue@a", "DiskFull@a"),
     "stopped-replica": ("CopyDamaged@a DataDamaged@a ScrubOverdue@a ErasureOverdue@a "

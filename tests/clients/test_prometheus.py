@@ -75,6 +75,8 @@ def backups(*nodes):
 # Alert -> what makes it ring, then cases that do not; one value a minute for ten hours.
 CASES = {
     "NodeDown": ({"up" + A: "0x600"}, {"up" + A: "1x600", 'up{job="other"}': "0x600"}),
+    "LinkBad": ({'tidemark_link_state{link="1-2"}': "3x598 1 3"},
+                {'tidemark_link_state{link="1-2"}': "0x599 3"}),
     "NodesCutOff": ({"tidemark_peers_silent" + A: "1x600"}, {"tidemark_peers_silent" + A: "0x600"}),
     "PartitionWithoutLeader": ({"tidemark_partitions_unavailable" + A: "3x600"},
                                {"tidemark_partitions_unavailable" + A: "0x300 8 0x299"}),

@@ -222,13 +222,22 @@ def test_the_link_between_the_other_nodes_fails(make_table):
 
 @pytest.mark.slow
 def test_the_link_to_the_leader_fails(make_table):
-    """The leader usually removes the asked node (R4), but a takeover may precede that (R5)."""
-    table = make_table([3], has_net=True)
-    after = table.prepare(*KINDS)
-    table.cluster.net.cut(["node%d" % ASKED], ["node3"])
-    table.check(READS_MAY_RESUME | {CHANGE: (EITHER, 40)})
-    table.cluster.ops("stop", "--node", 3)
-    table.check(served_within(2), after)
+    table = make_table([1, 3], has_net=True)
+    ends = ["node%d" % ASKED], ["node3"]
+    in_next_flap = table.prepare(*KINDS)
+    table.cluster.net.cut(*ends)
+    table.check(served_within(3))
+    table.cluster.net.mend()
+    table.wait_silent([])
+    table.cluster.net.cut(*ends)
+    table.check(served_within(0), in_next_flap)
+
+
+@pytest.mark.slow
+def test_the_link_to_the_leader_drops_large_packets(make_table):
+    table = make_table([1, 3], has_net=True)
+    table.cluster.net.drop_large("node%d" % ASKED, "node3")
+    table.check(served_within(10))
 
 
 @pytest.mark.slow
@@ -308,8 +317,9 @@ def test_the_object_store_hangs(make_table, tmp_path):
 # The rows of the manual's table, and the tests of each or the reason why it has none.
 CASES = {
     "A node crashes or freezes": [test_one_node_fails],
-    "The link between two nodes fails": [test_the_link_between_the_other_nodes_fails,
-                                         test_the_link_to_the_leader_fails],
+    "The link between two nodes fails or flaps": [test_the_link_between_the_other_nodes_fails,
+                                                  test_the_link_to_the_leader_fails],
+    "A link drops large packets": [test_the_link_to_the_leader_drops_large_packets],
     "A node stops cleanly": [test_one_node_stops_cleanly],
     "The network splits": [test_one_node_fails, test_etcd_and_nodes_fail],
     "Two of three machines fail": [test_etcd_and_nodes_fail],

@@ -140,11 +140,12 @@ class Net:
 
     # ---- to break it
 
-    def spoil(self, source, target, loss=1.0, delay=0.0, jitter=0.0):
+    def spoil(self, source, target, loss=1.0, delay=0.0, jitter=0.0, largest=PACKET_MAX):
         """From now on packets from one place to the other are lost with this probability, and come
-        so many seconds late, plus up to `jitter`; in their order."""
+        so many seconds late, plus up to `jitter`; in their order. Those above `largest` bytes are
+        always lost."""
         a, b = self.addresses[source], self.addresses[target]
-        self.relay.rules[a, b] = (loss, delay, jitter)
+        self.relay.rules[a, b] = (loss, delay, jitter, largest)
         self.spoilt.add((source, target))
         ip("route replace %s.%d/32 dev spoilt src %s.%d" % (self.prefix, b, self.prefix, a),
            inside=self.space(source))
@@ -155,6 +156,11 @@ class Net:
                 self.spoil(a, b)
                 if both:
                     self.spoil(b, a)
+
+    def drop_large(self, one, other, largest=1400):
+        """Silently drops larger packets in both directions, as a path with a wrong MTU does."""
+        self.spoil(one, other, loss=0.0, largest=largest)
+        self.spoil(other, one, loss=0.0, largest=largest)
 
     def block_port(self, source, target, port):
         """Silently drops what one place sends to a TCP port of the other, as a firewall does."""
@@ -189,7 +195,7 @@ class Relay(threading.Thread):
     def __init__(self):
         super().__init__(daemon=True)
         self.ends = {}         # number of a place -> its device
-        self.rules = {}        # (from, to) -> (loss, delay, jitter)
+        self.rules = {}        # (from, to) -> (loss, delay, jitter, largest)
         self.waiting = []      # (when, count, to, packet), a heap
         self.last = {}         # (from, to) -> when its last packet leaves
         self.count = itertools.count()
@@ -220,8 +226,8 @@ class Relay(threading.Thread):
         if len(packet) < 20 or packet[0] >> 4 != 4:
             return  # IPv6 looks for its neighbours
         way = packet[15], packet[19]
-        loss, delay, jitter = self.rules.get(way, (0.0, 0.0, 0.0))
-        if random.random() < loss or len(self.waiting) >= WAITING_MAX:
+        loss, delay, jitter, largest = self.rules.get(way, (0.0, 0.0, 0.0, PACKET_MAX))
+        if random.random() < loss or len(packet) > largest or len(self.waiting) >= WAITING_MAX:
             return
         when = time.monotonic() + delay + random.uniform(0, jitter)
         when = self.last[way] = max(when, self.last.get(way, 0))

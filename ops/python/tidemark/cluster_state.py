@@ -64,6 +64,7 @@ class Cluster:
         self.relayed: dict[int, Json] = {n["id"]: n["relayed"] for n in nodes if "relayed" in n}
         self.probes = {n: said["probes"] for n, said in {**self.relayed, **self.said}.items()
                        if said.get("probes")}
+        self.bad_links = probes.bad_links(self.probes)
 
     # ---- what there is ----
 
@@ -85,6 +86,9 @@ class Cluster:
             found[n] = {row["id"] for row in said.get("nodes", []) if row["state"] != "removed"
                         and not row["here"] and not row.get("reached", True)}
         return found
+
+    def is_bad_link(self, a: int, b: int) -> bool:
+        return (min(a, b), max(a, b)) in self.bad_links
 
     def members(self) -> list[int]:
         return sorted(i for i, r in self.rows.items() if r.get("state", "member") == "member")
@@ -159,9 +163,9 @@ class Cluster:
                 yield "moves", p, "to node %d" % p["learner"]
 
     # What there is to be healthy, in this order; health_advice.json has the advice for each.
-    CHECKS = ("running", "etcd_seen", "undamaged", "ready", "connected", "reached", "is_reached",
-              "disks_work", "lanes_open", "others_well", "etcd_whole", "undivided", "writable",
-              "grown", "redundant", "serving", "committing", "copied", "measured")
+    CHECKS = ("running", "etcd_seen", "undamaged", "ready", "links_work", "connected", "reached",
+              "is_reached", "disks_work", "lanes_open", "others_well", "etcd_whole", "undivided",
+              "writable", "grown", "redundant", "serving", "committing", "copied", "measured")
 
     def healthy(self) -> Iterator[Reason]:
         for check in self.CHECKS:
@@ -198,6 +202,9 @@ class Cluster:
     def lanes_open(self) -> Iterator[Reason]:
         return ((text, None, "") for text in probes.blocked_ports(self.probes))
 
+    def links_work(self) -> Iterator[Reason]:
+        return ((probes.link_text(link), None, "") for _, link in sorted(self.bad_links.items()))
+
     def committing(self) -> Iterator[Reason]:
         return ((text, None, "") for text in probes.stalled_partitions(self.probes))
 
@@ -207,7 +214,8 @@ class Cluster:
                if said.get("protocol", 0) >= probes.PROBES_PROTOCOL}
         if any(self.said[n]["coordinator"]["protocol"] >= probes.SUMMARY_PROTOCOL for n in new):
             new |= {n for n in self.far
-                    if self.rows.get(n, {}).get("protocol", 0) >= probes.PROBES_PROTOCOL}
+                    if self.rows.get(n, {}).get("protocol", 0) >= probes.PROBES_PROTOCOL
+                    and not any(self.is_bad_link(n, asked) for asked in self.said)}
         return ((text, None, "") for text in probes.unknowns(self.probes, new))
 
     def relayed_problems(self) -> list[Json]:
@@ -225,7 +233,7 @@ class Cluster:
         nodes = {n["id"] for n in self.processes["nodes"]}
         alone = {n for n in silent if silent[n] >= nodes - {n}}  # is_reached()
         for a, b in sorted({(min(a, b), max(a, b)) for a in silent for b in silent[a]}):
-            if {a, b} & (self.away() | alone):
+            if {a, b} & (self.away() | alone) or self.is_bad_link(a, b):
                 continue
             both = [str(n) for n in silent if n not in (a, b) and not {a, b} & silent[n]]
             yield "node %d and node %d cannot reach each other%s" % (
@@ -244,7 +252,8 @@ class Cluster:
         lost: dict[tuple[int, str], list[str]] = {}
         for n, said in sorted(self.said.items()):
             for row in said.get("nodes", []):
-                if row["state"] != "removed" and row["here"] and not row.get("reached", True):
+                if row["state"] != "removed" and row["here"] and not row.get("reached", True) \
+                        and not self.is_bad_link(n, row["id"]):
                     lost.setdefault((row["id"], row["address"]), []).append(str(n))
         for (node, address), by in lost.items():
             yield "node %d cannot be reached from node %s at %s" % \
@@ -271,7 +280,8 @@ class Cluster:
             if state == "joining":
                 yield "a new etcd member is joining at %s" % e["client"], None, ""
             elif state != "up":
-                if state == "down" and any(self.connected()):  # It may run beyond the broken link.
+                # It may run beyond the broken link.
+                if state == "down" and (self.bad_links or any(self.connected())):
                     state = "not reachable from here"
                 yield "etcd member %s (%s) is %s" % (e["id"], e["client"], state), None, ""
         wanted = max((int(s.get("coordinator", {}).get("members_wanted", 0))

@@ -1,8 +1,8 @@
-"""probes.py: interprets what the nodes have measured of their disks, lanes and commits.
+"""probes.py: interprets what the nodes have measured of their disks, lanes, links and commits.
 
 server/status/probe_report.h describes a node's report. The waits for a healthy cluster need these
-findings even if the nodes cannot reach each other. server/admin/reports/health_probes.c finds the
-same problems in the same words, which tests/cluster/test_health.py verifies.
+findings even if the nodes cannot reach each other. health_probes.c and health_links.c in
+server/admin/reports find the same problems in the same words, which the cluster tests verify.
 """
 from __future__ import annotations
 
@@ -37,6 +37,21 @@ def blocked_ports(reports: Reports) -> Iterator[str]:
     for (node, name, address), ids in sorted(sources.items()):
         yield "the %s port of node %d (%s) cannot be reached from node %s" % (
             name, node, address, ids_text(sorted(ids), len(ids)))
+
+
+def bad_links(reports: Reports) -> dict[tuple[int, int], Json]:
+    """Returns the links with recent faults, by their ends in ascending order. Releases before
+    0.16.0 report none."""
+    found: dict[tuple[int, int], Json] = {}
+    for _, report in sorted(reports.items()):
+        for link in report.get("links", []):
+            if link["state"] != "probation":
+                found.setdefault((link["nodes"][0], link["nodes"][1]), link)
+    return found
+
+
+def link_text(link: Json) -> str:
+    return "the link between node %d and node %d is bad: %s" % (*link["nodes"], link["evidence"])
 
 
 def stalled_partitions(reports: Reports) -> Iterator[str]:

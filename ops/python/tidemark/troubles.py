@@ -65,7 +65,8 @@ def since_of(cluster: Cluster, check: str) -> float:
     return min((at for at in begun if at), default=0)
 
 
-CAUSES = {"running", "undamaged", "connected", "is_reached", "disks_work", "lanes_open"}
+CAUSES = {"running", "undamaged", "links_work", "connected", "is_reached", "disks_work",
+          "lanes_open"}
 EFFECTS = {"serving", "committing", "copied"}
 
 
@@ -75,7 +76,7 @@ def troubles_of(cluster: Cluster, commands: Commands) -> list[Trouble]:
         return [advised("responding", "the server is not responding", commands, 1)]
     found = {check: list(troubles_by(cluster, check, commands)) for check in cluster.CHECKS}
     causes = [t for check in found if check in CAUSES for t in found[check]]
-    follow = EFFECTS | ({"etcd_whole"} if found["connected"] else set())
+    follow = EFFECTS | ({"etcd_whole"} if found["connected"] or found["links_work"] else set())
     effects = [t for check in found if check in follow for t in found[check]]
     for t in effects:
         t.follows = bool(causes)
@@ -87,6 +88,11 @@ def troubles_by(cluster: Cluster, check: str,
                 commands: Commands) -> Iterator[Trouble]:
     if check == "others_well":
         yield from map(trouble_of, cluster.relayed_problems())
+        return
+    if check == "links_work":
+        yield from (advised(check, probes.link_text(link), commands, 0,
+                            time.time() - link["seconds"])
+                    for _, link in sorted(cluster.bad_links.items()))
         return
     found = lines(getattr(cluster, check)())
     for n, text in enumerate(alike(found) if check == "etcd_seen" else found):

@@ -4,6 +4,7 @@
 #include "server/admin/reports/health_advice.h"
 #include "server/admin/reports/health_backups.h"
 #include "server/admin/reports/health_clocks.h"
+#include "server/admin/reports/health_links.h"
 #include "server/admin/reports/health_options.h"
 #include "server/admin/reports/health_probes.h"
 #include "server/admin/reports/health_sending.h"
@@ -154,8 +155,9 @@ static void check_running(const struct health *h, const json_t *node)
 		return;
 	}
 	json_array_foreach (h->reports, i, other) {
-		if (!health_lists(json_object_get(other, "silent"), id) || report_start(h, id) ||
-		    report_start(h, admin_json_number(other, "node")))
+		if (!health_lists(json_object_get(other, "silent"), id) ||
+		    health_is_bad_link(h, admin_json_number(other, "node"), id) ||
+		    report_start(h, id) || report_start(h, admin_json_number(other, "node")))
 			continue;
 		health_report(h, "connected", id, 0,
 			      json_sprintf("node %lld cannot reach node %lld at %s",
@@ -493,6 +495,7 @@ bool health_check(const struct health *h)
 		check_running(h, one);
 		check_state(h, id, health_summary(h, id));
 	}
+	health_check_links(h);
 	health_check_probes(h);
 	check_partitions(h);
 	health_check_commits(h);
