@@ -7,13 +7,14 @@ import pytest
 
 import releases
 from accidents import cut_cluster, mounted
+from diagnoses import console_problems, problems_from_one_machine, screen
 from lib.clusters import ROOT
 from lib.mails import simple_mail
 from lib.server import binary
 from lib.waiting import wait_until
 from loads import append
 from status_mock import partition, show
-from tidemark import cluster_state, node_reports
+from tidemark import cluster_state
 
 pytestmark = pytest.mark.ci
 
@@ -52,23 +53,6 @@ def block(cluster, node, lane, sources=None):
         lane, node, host, port, ", ".join(map(str, sources)))
 
 
-def console_problems(cluster, node):
-    return [p["what"] for p in cluster.admin(node).checked("GET", "/cluster/health")["problems"]
-            if p["severity"] == "problem"]
-
-
-def problems_from_one_machine(cluster, node):
-    """Returns what `tidemark status` finds if it can ask only this node, as on a real cluster."""
-    ask = node_reports.ask
-    with pytest.MonkeyPatch.context() as patch:
-        def ask_with_token(target, *page):
-            return ask(dict(target, token=cluster.nodes[node].get("token", "")), *page)
-        patch.setattr(node_reports, "ask", ask_with_token)
-        patch.setattr(cluster_state, "ask", ask_with_token)
-        nodes = node_reports.known_to(cluster.nodes[node]["admin"], ask_others=True)
-        return cluster_state.status({"nodes": nodes, "etcd": []})[0]["why"]
-
-
 def wait_for_problems(cluster, node, problems):
     """Waits until the script and the console report exactly these problems."""
     cluster.wait_until(lambda s: sorted(s["why"]) == sorted(problems), LIMIT, str(problems))
@@ -91,11 +75,6 @@ def exchange_large_mail(cluster, account, nodes):
         append(cluster.connect(node, account, timeout=LIMIT), mail)
         reader = cluster.connect(node, account, select="INBOX", timeout=LIMIT)
         assert reader.okay("FETCH * (BODY.PEEK[])").fetches()[-1][1]["BODY[]"] == mail
-
-
-def screen(cluster):
-    return subprocess.run([os.path.join(ROOT, "ops", "cluster"), "status", "--dir", cluster.dir],
-                          env=cluster.env, capture_output=True, text=True, timeout=LIMIT).stderr
 
 
 @pytest.mark.parametrize("lane", ["bulk", "control"])

@@ -1,0 +1,225 @@
+"""One link between two nodes is bad, and every node keeps serving every account (N10, G12).
+
+With -s, each test prints its measurements."""
+import contextlib
+import os
+import random
+import threading
+import time
+
+import pytest
+
+from accidents import cut_cluster
+from diagnoses import console_problems, problems_from_one_machine, screen
+from lib import ledger
+from lib.waiting import let_time_pass, wait_until
+from loads import LARGE
+
+SERVED_SECONDS = 20  # after the fault has begun
+LEADERS_MAX, CONFIGURATIONS_MAX = 6, 20
+ACCOUNTS = 6
+LIMIT = 90.0
+LOST = "the link between node 1 and node 2 is bad: heartbeats are lost, although another node " \
+    "reaches both"
+SEVERED = "the link between node 1 and node 2 is bad: heartbeats pass, but large packets are lost"
+
+# The duration of a fault that is observed, in seconds. It exceeds that of a verdict, and the 30 s
+# after which the placer moves a new leader.
+DURATION = int(os.environ.get("TIDEMARK_LINK_SECONDS", 50))
+
+
+class Repeating(threading.Thread):
+    """Calls `step` until end(), which raises its first error."""
+
+    def __init__(self, step, pause):
+        super().__init__(daemon=True)
+        self.step, self.pause, self.ending, self.error = step, pause, threading.Event(), None
+        self.spans = []  # when each call began and ended
+        self.start()
+
+    def run(self):
+        try:
+            while not self.ending.wait(self.pause):
+                began = time.monotonic()
+                self.step()
+                self.spans.append((began, time.monotonic()))
+        except Exception as e:  # end() raises it
+            self.error = e
+
+    def end(self):
+        self.ending.set()
+        self.join()
+        if self.error:
+            raise self.error
+
+
+class Observed:
+    """Has a client on every node for each of several partitions, and watches /serving and the
+    configurations. Leaving the `with` block compares the accounts with every acknowledged
+    change."""
+
+    def __init__(self, cluster, nodes=None):
+        self.cluster, self.nodes = cluster, nodes or cluster.ids()
+        self.ledger = ledger.Ledger(cluster, ACCOUNTS)
+        self.ledger.check(random.Random(1))
+        self.first = self.last = self.configurations()
+        self.leader_changes = dict.fromkeys(self.first, 0)
+        self.clients = [self.client(node, box, seed) for node in self.nodes
+                        for seed, box in enumerate(self.ledger.boxes.values())]
+        self.watcher = Repeating(self.watch, 0.3)
+
+    def client(self, node, box, seed):
+        c, rng = self.cluster.connect(node, box.account, timeout=LIMIT), random.Random(seed)
+        return Repeating(lambda: box.round(c, LARGE if rng.random() < 0.05 else 3000), 0.5)
+
+    def configurations(self):
+        said = self.cluster.admin(self.nodes[-1]).checked("GET", "/cluster")
+        return {p["id"]: p for p in said["partitions"] + said.get("elsewhere", [])}
+
+    def watch(self):
+        for node in self.nodes:
+            for path in "/serving", "/readyz":
+                status, body, _ = self.cluster.admin(node).request("GET", path)
+                assert status == 200 or b"has stalled" in body, (node, path, body)
+        now = self.configurations()
+        for i, p in now.items():
+            self.leader_changes[i] += p["leader"] != self.last[i]["leader"]
+        self.last = now
+
+    def wait_served(self, limit=LIMIT):
+        """Waits until every client has completed a round that it began after this call."""
+        now = time.monotonic()
+        wait_until(lambda: all(c.error or (c.spans and c.spans[-1][0] > now)
+                               for c in self.clients), limit)
+
+    def most_configurations(self):
+        return max(p["version"] - self.first[i]["version"] for i, p in self.last.items())
+
+    def longest_round(self, since):
+        return max(ended - began for c in self.clients for began, ended in c.spans
+                   if ended > since)
+
+    def __enter__(self):
+        self.wait_served()
+        return self
+
+    def __exit__(self, failure, *_):
+        self.watcher.ending.set()
+        self.watcher.join()
+        self.cluster.net.mend()
+        with contextlib.ExitStack() as stack:
+            for thread in (self.watcher, *self.clients):
+                thread.ending.set()
+                stack.callback(thread.join if failure else thread.end)
+        if not failure:
+            self.ledger.check(random.Random(2))
+
+
+@contextlib.contextmanager
+def cut(net):
+    net.cut(["node1"], ["node2"])
+    yield LOST
+
+
+@contextlib.contextmanager
+def large_packets_dropped(net):
+    net.drop_large("node1", "node2")
+    yield SEVERED
+
+
+def flapping(down, up):
+    @contextlib.contextmanager
+    def fault(net):
+        def flap():
+            net.cut(["node1"], ["node2"])
+            let_time_pass(down, "the link is down")
+            net.mend()
+            let_time_pass(up, "the link is up")
+        flapper = Repeating(flap, 0)
+        try:
+            yield LOST
+        finally:
+            flapper.end()
+    return fault
+
+
+def link_states(cluster, node):
+    return {name: value for name, value in cluster.admin(node).metrics().items()
+            if name.startswith("tidemark_link_state")}
+
+
+def is_led_around_the_link(s):
+    return all(p["state"] == "leading" and p["leader"] not in (1, 2) and len(p["followers"]) == 2
+               for p in s["partitions"])
+
+
+def replicas(s):
+    return [sorted([p["leader"], *p["followers"]]) for p in s["partitions"]]
+
+
+def check_diagnosis(cluster, problem):
+    """`status`, the console and the metric name the link on every node, and nothing else."""
+    cluster.wait_until(lambda s: s["why"] == [problem], LIMIT, problem)
+    for node in cluster.ids():
+        wait_until(lambda: console_problems(cluster, node) == [problem], LIMIT)
+        wait_until(lambda: problems_from_one_machine(cluster, node) == [problem], LIMIT)
+        assert list(link_states(cluster, node)) == ['tidemark_link_state{link="1-2"}'] * (node < 3)
+    assert "repair the network between the two nodes" in screen(cluster)
+
+
+@pytest.mark.parametrize("fault, nodes, partitions", [
+    pytest.param(cut, 3, 6, id="cut", marks=pytest.mark.ci),
+    *(pytest.param(*case, id=name, marks=pytest.mark.slow) for name, *case in [
+        ("cut, five nodes", cut, 5, 10),
+        ("large packets", large_packets_dropped, 3, 6),
+        ("large packets, five nodes", large_packets_dropped, 5, 10),
+        ("flaps of 7 s", flapping(7, 3), 3, 6),
+        ("flaps of 3 s, 256 partitions", flapping(3, 3), 3, 256)])])
+def test_all_nodes_serve_all_accounts_over_a_bad_link(fault, nodes, partitions):
+    with cut_cluster(nodes, partitions=partitions, options=["replace-after: 20s"]) as cluster:
+        cluster.wait_spread()
+        before = replicas(cluster.status())
+        with Observed(cluster) as observed, fault(cluster.net) as problem:
+            began = time.monotonic()
+            cluster.wait_until(lambda s: all(p["leader"] not in (1, 2) for p in s["partitions"]),
+                               SERVED_SECONDS, "led by other nodes")
+            observed.wait_served(SERVED_SECONDS)
+            served = time.monotonic()
+            cluster.wait_until(is_led_around_the_link, LIMIT, "replicated again")
+            check_diagnosis(cluster, problem)
+            let_time_pass(max(0, began + DURATION - time.monotonic()), "the fault lasts")
+            observed.wait_served()
+            leaders = max(observed.leader_changes.values())
+            versions = observed.most_configurations()
+            print("served after %.1f s; then rounds of at most %.1f s; at most %d leaders and %d "
+                  "configurations" % (served - began, observed.longest_round(served), leaders,
+                                      versions))
+            assert served - began <= SERVED_SECONDS
+            assert leaders <= LEADERS_MAX and versions <= CONFIGURATIONS_MAX
+            s = cluster.status()
+            assert is_led_around_the_link(s) and replicas(s) == before and problem in s["why"]
+        cluster.wait_healthy(LIMIT)
+        cluster.wait_spread()
+
+
+@pytest.mark.slow
+def test_kills_pauses_and_restarts_cause_no_verdict():
+    with cut_cluster(partitions=6) as cluster:
+        for node in cluster.ids():
+            cluster.wait_healthy()
+            cluster.kill(node)
+            let_time_pass(3, "the node is down")
+            cluster.start(node)
+            cluster.wait_healthy()
+            cluster.pause(node)
+            let_time_pass(3, "the node is paused")
+            cluster.resume(node)
+            cluster.wait_healthy()
+            cluster.net.cut(["node%d" % node], ["node%d" % n for n in cluster.others(node)])
+            let_time_pass(3, "the node is cut off")
+            cluster.net.mend()
+        for node in cluster.ids():
+            cluster.wait_healthy()
+            cluster.restart(node)
+        cluster.wait_healthy()
+        assert [node for node in cluster.ids() if "link" in cluster.log(node)] == []
