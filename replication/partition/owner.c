@@ -126,6 +126,7 @@ static void replica_tick(void *data)
 
 	each(o, partition_replica_tick);
 	each(o, partition_avoid_blocked_lanes);
+	each(o, partition_remove_outcast);
 	snapshot_bandwidth_tick(o);
 }
 

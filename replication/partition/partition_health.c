@@ -104,3 +104,30 @@ void partition_avoid_blocked_lanes(struct partition *p)
 				 : "transferring leadership (a link is bad)",
 			 LOG_PARTITION(p->id), LOG_U64("peer", heir.v));
 }
+
+/* Returns a replica on an outcast that the partition can spare, or 0. */
+static node_id spare_outcast(const struct partition *p)
+{
+	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
+	const struct configuration *c = partition_config(p);
+
+	if (c->learner.v != 0 && link_health_is_outcast(h, c->learner))
+		return c->learner;
+	for (unsigned i = 0; c->follower_count > 1 && i < c->follower_count; i++)
+		if (link_health_is_outcast(h, c->followers[i]))
+			return c->followers[i];
+	return (node_id){ 0 };
+}
+
+void partition_remove_outcast(struct partition *p)
+{
+	/* Only G7 decides on the replicas of a partition that has too few. */
+	if (p->abandoned || p->replica.state != REPLICA_LEADING || p->replica.swap.open ||
+	    replica_lacks_members(&p->replica))
+		return;
+	node_id node = spare_outcast(p);
+
+	if (node.v != 0 && partition_leave_out(p, node))
+		log_info("removing replica (most of its links are bad)", LOG_PARTITION(p->id),
+			 LOG_U64("peer", node.v));
+}

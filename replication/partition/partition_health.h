@@ -16,6 +16,9 @@ void partition_sample_commits(struct partition *p, uint64_t now_ms);
 /* Hands over to a follower whose penalty is lower than this node's, if there is one. Is called
  * with each tick of a replica in a cluster. */
 void partition_avoid_blocked_lanes(struct partition *p);
+/* Removes the replica of a node whose links are mostly bad, because commits would wait for it. Is
+ * called as the previous one is. */
+void partition_remove_outcast(struct partition *p);
 /* Returns when the peer was last heard, in ms of CLOCK_BOOTTIME. A leader does not count the
  * heartbeats of a peer that does not answer its own, and so removes it (R4). That peer grants no
  * lease, and would take over again and again. */

@@ -52,12 +52,18 @@ static bool has_worse_lanes(const struct partition *p, node_id node)
 	return lane_health_penalty(h, node) > lane_health_penalty(h, p->replica.self);
 }
 
-/* G12: bad links bar a node from leading, but not from holding a replica. */
+/* G12: a bad link bars a node from leading, but not from holding a replica. */
 static bool is_worse_leader(const struct partition *p, node_id node)
 {
 	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
 
 	return link_health_leader_penalty(h, node) > link_health_leader_penalty(h, p->replica.self);
+}
+
+/* G12: commits would wait for it again and again. */
+static bool is_outcast(const struct partition *p, node_id node)
+{
+	return link_health_is_outcast(peers_heartbeat(p->owner->node->peers), node);
 }
 
 static void say(const struct partition *p, const char *what, node_id node)
@@ -72,7 +78,8 @@ static void take_step(struct partition *p, struct place_step s)
 	case PLACE_NOTHING: return;
 	case PLACE_TAKE_ON:
 		if (!wants_to_leave(p, s.node) && !lacks_room(p, s.node) &&
-		    !has_worse_lanes(p, s.node) && partition_take_on(p, s.node))
+		    !has_worse_lanes(p, s.node) && !is_outcast(p, s.node) &&
+		    partition_take_on(p, s.node))
 			say(p, "adding learner (placement plan)", s.node);
 		return;
 	case PLACE_LEAVE_OUT:

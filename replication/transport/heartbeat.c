@@ -34,8 +34,7 @@ enum {
 	INBOX_MAX = 4096,
 	FRAME_LEAST_BYTES = 4096, /* few partitions: how nodes meet is longer than their beats */
 	ROUND_NAP_NANOSECONDS = 100 * 1000,
-	SLOW_MILLISECONDS =
-		1000, /* a loop or a sync that takes this long unsettles the node (G12) */
+	SLOW_MILLISECONDS = 1000, /* of a loop or a sync; it unsettles the node (G12) */
 };
 static_assert(HEAD_MAX_BYTES + UINT16_MAX * ITEM_MAX_BYTES + SEAL_OVERHEAD_BYTES <=
 		      HEARTBEAT_FRAME_MAX_BYTES,

@@ -31,9 +31,9 @@ struct heartbeat_peer {
 	_Atomic unsigned more_channels[HEARTBEAT_LANES]; /* that it has, after the first */
 	_Atomic unsigned lane_report;                    /* its newest (lane_health.c) */
 	_Atomic enum lane_state lane_states[LANES];      /* from this node to it */
-	_Atomic enum link_state link_state;              /* link_health.h, as are the next four */
+	_Atomic enum link_state link_state; /* link_health.h, as are the next three lines */
 	_Atomic unsigned link_penalty;
-	_Atomic bool is_unsettled;
+	_Atomic bool is_unsettled, is_outcast;
 	_Atomic uint64_t bad_since_ms, alive_ms;
 	_Atomic uint64_t silent_since_ms;
 	_Atomic uint64_t sieve_ms;    /* when it last reported Sieve; 0: it has none */

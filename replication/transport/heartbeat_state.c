@@ -9,7 +9,11 @@
 enum { FLAG_STOPPED = 1, FLAG_LEAVING = 2, FLAG_FULL = 4, FLAG_SCARCE = 8 };
 enum { LANE_REPORT_SHIFT = 4, LANE_REPORT_MASK = (1 << HEARTBEAT_LANE_REPORT_BITS) - 1 };
 enum { FLAG_SIEVE = 1 << (LANE_REPORT_SHIFT + HEARTBEAT_LANE_REPORT_BITS) };
-enum { FLAG_LINKS = FLAG_SIEVE << 1, FLAG_SETTLED = FLAG_SIEVE << 2 };
+enum {
+	FLAG_LINKS = FLAG_SIEVE << 1,
+	FLAG_SETTLED = FLAG_SIEVE << 2,
+	FLAG_OUTCAST = FLAG_SIEVE << 3
+};
 enum { FLAG_ITEM_STOPPED = 1, FLAG_ITEM_GONE = 2 };
 
 /* ---- lists ---- */
@@ -80,7 +84,9 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 	unsigned flags = (f->stopped ? FLAG_STOPPED : 0) | (f->leaving ? FLAG_LEAVING : 0) |
 			 (f->full ? FLAG_FULL : 0) | (f->scarce ? FLAG_SCARCE : 0) |
 			 f->lane_report << LANE_REPORT_SHIFT | (f->has_sieve ? FLAG_SIEVE : 0) |
-			 (f->has_links ? FLAG_LINKS : 0) | (f->links.is_settled ? FLAG_SETTLED : 0);
+			 (f->has_links ? FLAG_LINKS : 0) |
+			 (f->links.is_settled ? FLAG_SETTLED : 0) |
+			 (f->links.is_outcast ? FLAG_OUTCAST : 0);
 
 	assert(f->lane_report <= LANE_REPORT_MASK);
 	buf_putc(out, (char)f->kind);
@@ -144,6 +150,7 @@ static bool get_links(const uint8_t **at, const uint8_t *end, uint64_t flags,
 	ret->links = (struct link_report){ .state = (enum link_state)state,
 					   .penalty = (unsigned)penalty,
 					   .is_settled = (flags & FLAG_SETTLED) != 0,
+					   .is_outcast = (flags & FLAG_OUTCAST) != 0,
 					   .suspects.count = (unsigned)count };
 	for (unsigned i = 0; i < count; i++) {
 		if (!varint_get(at, end, &node) || node > UINT32_MAX)

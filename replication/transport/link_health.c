@@ -55,9 +55,13 @@ bool link_health_is_settled(const struct heartbeat *h, node_id peer)
 	return p != NULL && !atomic_load(&p->is_unsettled);
 }
 
-bool link_health_is_outcast(const struct heartbeat *h)
+bool link_health_is_outcast(const struct heartbeat *h, node_id node)
 {
-	return atomic_load(&h->is_outcast);
+	if (node.v == h->o.link.self.v)
+		return atomic_load(&h->is_outcast);
+	const struct heartbeat_peer *p = heartbeat_peer_of(h, node);
+
+	return p != NULL && atomic_load(&p->is_outcast);
 }
 
 /* ---- frames; thread: the heartbeats' ---- */
@@ -130,6 +134,7 @@ static void publish_link(const struct heartbeat *h, struct heartbeat_peer *p)
 	atomic_store(&p->alive_ms, link_verdict_alive_ms(v));
 	atomic_store(&p->link_penalty, link_survey_penalty_of(&h->survey, v));
 	atomic_store(&p->is_unsettled, !v->reported.is_settled);
+	atomic_store(&p->is_outcast, v->reported.is_outcast);
 	if (state == before)
 		return;
 	if (state == LINK_GOOD || before == LINK_GOOD)

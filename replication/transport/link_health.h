@@ -20,7 +20,7 @@ uint64_t link_health_absent_since_ms(const struct heartbeat *h, node_id peer);
 unsigned link_health_leader_penalty(const struct heartbeat *h, node_id node);
 /* Returns false if the peer is starved, slow or has just started. */
 bool link_health_is_settled(const struct heartbeat *h, node_id peer);
-/* Returns link_survey_is_outcast() of this node. */
-bool link_health_is_outcast(const struct heartbeat *h);
+/* Returns link_survey_is_outcast() of the node, which may be this one. */
+bool link_health_is_outcast(const struct heartbeat *h, node_id node);
 
 #endif

@@ -15,6 +15,8 @@ enum {
 	LATE_TICKS_MAX = 1000 / HEARTBEAT_MILLISECONDS,
 	SILENT_MILLISECONDS = LATE_MILLISECONDS + (LATE_TICKS_MAX - 1) * HEARTBEAT_MILLISECONDS,
 	FORGIVE_MILLISECONDS = 30 * 1000, /* for each late tick */
+	OUTAGES_MAX = 4,
+	OUTAGES_APART_MILLISECONDS = 15 * 1000,
 };
 static_assert(SUSPECT_MILLISECONDS > FRESH_MILLISECONDS + HEARTBEAT_MILLISECONDS,
 	      "no node vouches for a peer that has died by the time that it is suspected");
@@ -27,7 +29,7 @@ void link_verdict_meet(struct link_verdict *v, uint64_t now_ms)
 {
 	v->answered_ms = 0;
 	v->excused_ms = now_ms;
-	v->late_ticks = 0;
+	v->late_ticks = v->outages = 0;
 	v->reported = (struct link_report){ 0 };
 }
 
@@ -93,6 +95,23 @@ static enum link_state observe(struct link_verdict *v, uint64_t now_ms, bool is_
 	if (v->late_ticks < LATE_TICKS_MAX && v->own == LINK_GOOD)
 		return LINK_GOOD;
 	return unanswered_ms(v, now_ms) >= SILENT_MILLISECONDS ? LINK_SILENT : LINK_LATE;
+}
+
+/* A node that loses packets on all its links has no witness. Returns true if an outage begins that
+ * is one of many. A stall of either node unsettles it, so that its outages are not counted. */
+static bool fails_again(struct link_verdict *v, uint64_t now_ms, bool are_settled)
+{
+	bool was_in_outage = v->is_in_outage;
+
+	if (!are_settled || now_ms >= v->outage_ms + OUTAGES_APART_MILLISECONDS)
+		v->outages = 0;
+	v->is_in_outage = unanswered_ms(v, now_ms) >= HEARTBEAT_SILENT_MILLISECONDS;
+	if (v->is_in_outage)
+		v->outage_ms = now_ms;
+	if (!v->is_in_outage || was_in_outage || !are_settled)
+		return false;
+	v->outages = MIN(v->outages + 1, OUTAGES_MAX);
+	return v->outages == OUTAGES_MAX;
 }
 
 /* ---- the verdict ---- */
@@ -166,6 +185,11 @@ void link_survey_begin(struct link_survey *s, uint64_t now_ms, bool is_tick_late
 				   .lowest = UINT_MAX };
 }
 
+static bool is_settled(const struct link_survey *s)
+{
+	return s->settled_ms != 0 && s->now_ms >= s->settled_ms;
+}
+
 /* Prefers the peers that were alive most recently, so that dead nodes cannot hide a bad link. */
 static void add_suspect(struct link_survey *s, node_id peer, uint64_t alive_ms)
 {
@@ -192,6 +216,8 @@ void link_survey_add(struct link_survey *s, node_id peer, struct link_verdict *v
 		v->excused_ms = s->now_ms;
 	enum link_state fault = observe(v, s->now_ms, is_severed);
 
+	if (fails_again(v, s->now_ms, is_settled(s) && v->reported.is_settled))
+		fault = MAX(fault, LINK_LATE);
 	if (fault != LINK_GOOD)
 		record_fault(v, fault, s->now_ms);
 	else if (v->own != LINK_GOOD)
@@ -216,7 +242,8 @@ struct link_report link_survey_report(const struct link_survey *s, const struct 
 {
 	return (struct link_report){ .state = v->own,
 				     .penalty = s->penalty,
-				     .is_settled = s->settled_ms != 0 && s->now_ms >= s->settled_ms,
+				     .is_settled = is_settled(s),
+				     .is_outcast = link_survey_is_outcast(s),
 				     .suspects = s->suspects };
 }
 

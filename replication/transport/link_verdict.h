@@ -40,7 +40,7 @@ struct link_suspects {
 struct link_report {
 	enum link_state state; /* the sender's own verdict on its link to the receiver */
 	unsigned penalty;      /* the number of the sender's bad links */
-	bool is_settled;
+	bool is_settled, is_outcast;
 	struct link_suspects suspects; /* the peers whose answers the sender misses */
 };
 
@@ -53,6 +53,9 @@ struct link_verdict {
 	uint64_t vouched_ms;  /* when a third node last vouched for the peer; 0: never */
 	unsigned late_ticks;
 	uint64_t forgiven_ms; /* when late_ticks last shrank */
+	unsigned outages;     /* in close succession, with or without a witness */
+	bool is_in_outage;
+	uint64_t outage_ms; /* the last tick of one */
 
 	enum link_state own;
 	uint64_t fault_ms; /* the last fault */

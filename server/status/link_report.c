@@ -49,7 +49,7 @@ json_t *link_report_json(const struct node *n)
 {
 	static const char *const evidence[] = {
 		[LINK_ON_PROBATION] = "it has failed repeatedly",
-		[LINK_LATE] = "heartbeats are often late, although another node reaches both",
+		[LINK_LATE] = "heartbeats are often late",
 		[LINK_SILENT] = "heartbeats are lost, although another node reaches both",
 		[LINK_SEVERED] = "heartbeats pass, but large packets are lost",
 	};
@@ -75,10 +75,11 @@ void link_report_metrics(const struct node *n, struct metrics *into)
 
 	for (const struct bad_link *l = links; l < links + count; l++) {
 		(void)g_snprintf(labels, sizeof(labels), "link=\"%u-%u\"", l->low.v, l->high.v);
-		gauge_set(metrics_gauge(into, "tidemark_link_state", labels,
-					"The state of each bad `link` of this node, such as 1-2: 1 (on "
-					"probation), 2 (often late), 3 (silent) or 4 (loses large "
-					"packets). Good links have no series."),
+		gauge_set(metrics_gauge(
+				  into, "tidemark_link_state", labels,
+				  "The state of each bad `link` of this node, such as 1-2: 1 (on "
+				  "probation), 2 (often late), 3 (silent) or 4 (loses large "
+				  "packets). Good links have no series."),
 			  l->state);
 	}
 }

@@ -77,7 +77,8 @@ const char *reach_trouble(struct reach *r)
 	}
 	if ((r->lacking_ms != 0 && r->is_cut_off) || has_lost_both_lanes(r->node))
 		why = "cut off from most of the other nodes";
-	else if (link_health_is_outcast(peers_heartbeat(r->node->peers)))
+	else if (link_health_is_outcast(peers_heartbeat(r->node->peers),
+					(node_id){ r->node->db->identity.node }))
 		why = "the links to most of the other nodes are bad";
 	else if (r->lacking_ms != 0 && now - r->lacking_ms >= TAKEOVER_PATIENCE_MILLISECONDS)
 		why = "most accounts are unavailable";

@@ -136,9 +136,10 @@ def test_a_node_with_nothing_but_heartbeats_gives_up_its_leadership(cluster):
     wait_leaderless(cluster, victim)
     exchange_large_mail(cluster, account, others)
     wait_until(lambda: answering(cluster, "/serving") == others, LIMIT)
-    missing = "the health of node %d is unknown: it has sent no report" % victim
-    assert problems | {missing} <= set(console_problems(cluster, others[0]))
-    assert problems | {missing} <= set(problems_from_one_machine(cluster, others[0]))
+    problems.add("the link between node %d and node %d is bad: heartbeats pass, but large packets "
+                 "are lost" % tuple(sorted((victim, others[0]))))
+    assert problems <= set(console_problems(cluster, others[0]))
+    assert problems <= set(problems_from_one_machine(cluster, others[0]))
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from accidents import cut_cluster
+from accidents import cut_cluster, without
 from diagnoses import console_problems, problems_from_one_machine, screen
 from lib import ledger
 from lib.waiting import let_time_pass, wait_until
@@ -200,6 +200,30 @@ def test_all_nodes_serve_all_accounts_over_a_bad_link(fault, nodes, partitions):
             assert is_led_around_the_link(s) and replicas(s) == before and problem in s["why"]
         cluster.wait_healthy(LIMIT)
         cluster.wait_spread()
+
+
+@pytest.mark.slow
+def test_the_others_continue_without_a_node_that_loses_packets():
+    with cut_cluster(partitions=6) as cluster:
+        cluster.wait_spread()
+        with Observed(cluster, nodes=[2, 3]) as observed:
+            for other in "node2", "node3":
+                cluster.net.spoil("node1", other, loss=0.3)
+                cluster.net.spoil(other, "node1", loss=0.3)
+            began = time.monotonic()
+            wait_until(lambda: cluster.admin(1).request("GET", "/serving")[0] == 503, LIMIT, 0.2)
+            noticed = time.monotonic()
+            cluster.wait_until(lambda s: without(1)(s) and not s["moving"], LIMIT, "removed")
+            observed.wait_served()
+            served = time.monotonic()
+            let_time_pass(DURATION, "the fault lasts")
+            print("503 after %.1f s, removed after %.1f s; then rounds of at most %.1f s; at most "
+                  "%d configurations" % (noticed - began, served - began,
+                                         observed.longest_round(served),
+                                         observed.most_configurations()))
+            assert observed.most_configurations() <= CONFIGURATIONS_MAX
+            assert "node 1: the links to most of the other nodes are bad" in cluster.status()["why"]
+        cluster.wait_healthy(LIMIT)
 
 
 @pytest.mark.slow

@@ -87,8 +87,8 @@ static const struct {
 	uint64_t down_ms, up_ms;
 	enum link_state state;
 } flaps[] = {
-	{ 500, 200, LINK_GOOD },           { 900, 5 * SECOND, LINK_LATE },
-	{ 900, 3 * MINUTE, LINK_GOOD },    { 3 * SECOND, 3 * SECOND, LINK_SILENT },
+	{ 500, 200, LINK_GOOD },          { 900, 5 * SECOND, LINK_LATE },
+	{ 900, 3 * MINUTE, LINK_GOOD },   { 3 * SECOND, 3 * SECOND, LINK_SILENT },
 	{ 7 * SECOND, 500, LINK_SILENT },
 };
 
@@ -135,6 +135,32 @@ START_TEST(a_node_that_was_isolated_or_stalled_blames_no_link)
 	ck_assert_int_eq(pass(&s, SECOND), LINK_GOOD);
 	s.is_late = true;
 	ck_assert_int_eq(interrupt(&s, MINUTE), LINK_GOOD);
+}
+END_TEST
+
+/* Outages of 2 s that no third node witnesses. */
+static const struct {
+	uint64_t apart_ms;
+	bool is_peer_settled, is_slow;
+	enum link_state state;
+} outages[] = {
+	{ SECOND, true, false, LINK_LATE },      { 14 * SECOND, true, false, LINK_LATE },
+	{ 16 * SECOND, true, false, LINK_GOOD }, { SECOND, false, false, LINK_GOOD },
+	{ SECOND, true, true, LINK_GOOD },
+};
+
+START_TEST(frequent_outages_need_no_witness_unless_a_node_stalls)
+{
+	struct scene s = healthy_scene();
+
+	s.is_witness_cut = true;
+	s.peer.reported.is_settled = outages[_i].is_peer_settled;
+	s.is_slow = outages[_i].is_slow;
+	for (int i = 0; i < 3; i++) {
+		ck_assert_int_eq(interrupt(&s, 2 * SECOND), LINK_GOOD);
+		(void)pass(&s, outages[_i].apart_ms);
+	}
+	ck_assert_int_eq(interrupt(&s, 2 * SECOND), outages[_i].state);
 }
 END_TEST
 
@@ -238,13 +264,14 @@ START_TEST(a_report_survives_the_wire_and_a_bad_one_is_refused)
 		.opened = { { 5, 6 }, { 7 } },
 		.large = { { 8, 300 }, { 9 } },
 		.has_links = true,
-		.links = { LINK_SEVERED, 3, true, { 2, { { 4 }, { 70000 } } } },
+		.links = { LINK_SEVERED, 3, true, true, { 2, { { 4 }, { 70000 } } } },
 	};
 	struct buf out = { 0 };
 
 	ck_assert(heartbeat_frame_put(&beat, SIZE_MAX, &out));
 	ck_assert_int_eq(heartbeat_frame_get(buf_span(&out), &got), OK);
-	ck_assert(got.links.state == LINK_SEVERED && got.links.penalty == 3 && got.links.is_settled);
+	ck_assert(got.links.state == LINK_SEVERED && got.links.penalty == 3);
+	ck_assert(got.links.is_settled && got.links.is_outcast);
 	ck_assert_mem_eq(&got.links.suspects, &beat.links.suspects, sizeof(beat.links.suspects));
 	ck_assert_mem_eq(got.opened, beat.opened, sizeof(beat.opened));
 	ck_assert_mem_eq(got.large, beat.large, sizeof(beat.large));
@@ -266,6 +293,8 @@ int main(void)
 			    (int)G_N_ELEMENTS(flaps));
 	tcase_add_test(all, a_dead_peer_causes_no_verdict_and_suspends_one);
 	tcase_add_test(all, a_node_that_was_isolated_or_stalled_blames_no_link);
+	tcase_add_loop_test(all, frequent_outages_need_no_witness_unless_a_node_stalls, 0,
+			    (int)G_N_ELEMENTS(outages));
 	tcase_add_test(all, a_node_vouches_only_for_a_peer_that_has_answered_steadily);
 	tcase_add_test(all, a_link_counts_against_both_ends_but_a_report_is_not_echoed);
 	tcase_add_loop_test(all, an_unsettled_node_has_the_highest_penalty, 0, 2);

@@ -33,7 +33,7 @@ static const json_t *reported_link(const struct health *h, json_int_t node, json
 	return NULL;
 }
 
-/* Returns the report that counts, or NULL: that of the lower id, unless only the other's is recent. */
+/* Returns the lower id's report, unless only the other's is recent. NULL: there is none. */
 static const json_t *decisive_report(const struct health *h, json_int_t one, json_int_t other)
 {
 	const json_t *low = reported_link(h, MIN(one, other), MAX(one, other));
@@ -58,11 +58,12 @@ void health_check_links(const struct health *h)
 
 			if (link != decisive_report(h, low, high))
 				continue;
-			health_report(h, is_recent(link) ? "links_work" : "links_steady", 0,
-				      clock_real_seconds() - admin_json_number(link, "seconds"),
-				      json_sprintf("the link between node %lld and node %lld is %s: %s",
-						   low, high, is_recent(link) ? "bad" : "on probation",
-						   admin_json_text(link, "evidence")));
+			health_report(
+				h, is_recent(link) ? "links_work" : "links_steady", 0,
+				clock_real_seconds() - admin_json_number(link, "seconds"),
+				json_sprintf("the link between node %lld and node %lld is %s: %s",
+					     low, high, is_recent(link) ? "bad" : "on probation",
+					     admin_json_text(link, "evidence")));
 		}
 	}
 }

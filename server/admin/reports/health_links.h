@@ -6,7 +6,7 @@
 
 /* Reports each bad link once, whichever of its ends knows of it. */
 void health_check_links(const struct health *h);
-/* Returns true if the link between two nodes has recent faults, which then explain their silence. */
+/* Returns true if the link between two nodes has recent faults, which explain their silence. */
 bool health_is_bad_link(const struct health *h, json_int_t one, json_int_t other);
 
 #endif

@@ -36,8 +36,8 @@ static void flap(struct world *w)
 bool link_fault_drops_large(struct world *w, unsigned from, unsigned to)
 {
 	const struct link_fault *f = &w->link_fault;
-	bool is_affected = (from == f->a && to == f->b) ||
-			   (from == f->b && to == f->a && !f->is_one_way);
+	bool is_affected =
+		(from == f->a && to == f->b) || (from == f->b && to == f->a && !f->is_one_way);
 
 	if (f->kind != FAULT_SIZE || f->began == 0 || w->calm || !is_affected)
 		return false;
@@ -93,8 +93,11 @@ static void fail_a_node(struct world *w)
 		n->paused_until = w->now + length;
 		break;
 	case 2:
+		if (w->now < w->link_fault.isolated_until + 20 * SECOND)
+			break; /* links that fail so often are bad */
 		say(w, n, "is cut off");
 		length += SECOND; /* its connections survive a shorter interruption */
+		w->link_fault.isolated_until = w->now + length;
 		delay_reconnections(w, n->id.v, w->now + length);
 		break;
 	default: fault_starve(w, n, length); break;

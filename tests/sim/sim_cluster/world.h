@@ -276,6 +276,7 @@ struct link_fault {
 	bool is_one_way;   /* from a to b */
 	uint64_t down, up; /* of each flap */
 	unsigned events;
+	uint64_t isolated_until; /* a node was last cut off */
 	uint64_t began, version; /* 0: it has not begun */
 	uint64_t serves_at;      /* from then on, every client must be served */
 };
