@@ -3,6 +3,7 @@
 To add a fault, write its method, and list it in FAMILIES and in the table of logs.py.
 """
 import collections
+import contextlib
 import os
 import shutil
 import signal
@@ -15,7 +16,8 @@ from sites import LAST_NODE
 FAMILIES = {
     "kill": ["kill", "kill-leader", "stop", "kill-machine", "unmount"],
     "pause": ["pause"],
-    "network": ["cut-peer", "cut-peers", "cut-etcd", "cut-off", "lossy", "late"],
+    "network": ["cut-peer", "cut-peers", "cut-etcd", "cut-off", "lossy", "late", "flap-peer",
+                "drop-large"],
     "etcd": ["kill-etcd", "pause-etcd", "kill-witness"],
     "store": ["store-errors", "store-stalls", "store-truncates"],
     "standby": ["pause-standby", "cut-standby"],
@@ -79,6 +81,33 @@ class SoakFaults(faults.Faults):
         self.say("drain and remove node %d" % node)
         self.drain_and_remove(node)
         shutil.rmtree(self.cluster.data(node))
+
+    # ---- one link
+
+    @contextlib.contextmanager
+    def bad_link(self, how):
+        """Yields the places at both ends, and repairs the link afterwards."""
+        node, peers, _ = self.places()
+        peer = self.rng.choice(peers)
+        self.say("the link between %s and %s %s" % (node, peer, how))
+        self.excuse(int(node[4:]), int(peer[4:]), errors=False)
+        try:
+            yield node, peer
+        finally:
+            self.cluster.net.mend()
+
+    def flap_peer(self):
+        with self.bad_link("flaps") as ends:
+            for _ in range(3):
+                self.cluster.net.cut(ends[:1], ends[1:])
+                self.a_while(1, 7)
+                self.cluster.net.mend()
+                self.a_while(1, 3)
+
+    def drop_large(self):
+        with self.bad_link("drops large packets") as ends:
+            self.cluster.net.drop_large(*ends)
+            self.a_while(8, 20)
 
     # ---- a disk
 
