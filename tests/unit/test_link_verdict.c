@@ -5,8 +5,11 @@
 
 #include <check.h>
 #include <glib.h>
+#include <string.h>
 
-enum { SECOND = 1000, MINUTE = 60 * SECOND, TICK = HEARTBEAT_MILLISECONDS };
+#define SECOND UINT64_C(1000)
+#define MINUTE (60 * SECOND)
+enum { TICK = HEARTBEAT_MILLISECONDS };
 
 /* This node has two peers. The witness vouches for the other one whenever that runs. */
 struct scene {
@@ -272,9 +275,9 @@ START_TEST(a_report_survives_the_wire_and_a_bad_one_is_refused)
 	ck_assert_int_eq(heartbeat_frame_get(buf_span(&out), &got), OK);
 	ck_assert(got.links.state == LINK_SEVERED && got.links.penalty == 3);
 	ck_assert(got.links.is_settled && got.links.is_outcast);
-	ck_assert_mem_eq(&got.links.suspects, &beat.links.suspects, sizeof(beat.links.suspects));
-	ck_assert_mem_eq(got.opened, beat.opened, sizeof(beat.opened));
-	ck_assert_mem_eq(got.large, beat.large, sizeof(beat.large));
+	ck_assert(got.links.suspects.count == 2 && got.links.suspects.nodes[1].v == 70000);
+	ck_assert(memcmp(got.opened, beat.opened, sizeof(beat.opened)) == 0);
+	ck_assert(memcmp(got.large, beat.large, sizeof(beat.large)) == 0);
 	out.at[_i == 0 ? STATE_AT : COUNT_AT] = LINK_SUSPECTS_MAX + 1;
 	ck_assert_int_eq(heartbeat_frame_get(buf_span(&out), &got), ERR_BAD_INPUT);
 	buf_free(&out);

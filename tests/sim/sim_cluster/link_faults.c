@@ -13,6 +13,16 @@ enum {
 	NODE_FAULTS_SECONDS = 120,
 };
 
+static uint64_t seconds(uint64_t count)
+{
+	return count * SECOND;
+}
+
+static uint64_t milliseconds(uint64_t count)
+{
+	return count * MS;
+}
+
 /* ---- the faults of a link ---- */
 
 static void set_cut(struct world *w, bool is_cut)
@@ -41,7 +51,7 @@ bool link_fault_drops_large(struct world *w, unsigned from, unsigned to)
 
 	if (f->kind != FAULT_SIZE || f->began == 0 || w->calm || !is_affected)
 		return false;
-	w->mute_until[from][to] = w->now + between(w, SECOND, 3 * SECOND); /* N3 */
+	w->mute_until[from][to] = w->now + between(w, SECOND, seconds(3)); /* N3 */
 	return true;
 }
 
@@ -60,10 +70,10 @@ static void restart_an_end(struct world *w)
 
 	if (w->link_fault.events > 1) {
 		node_crash(w, n, false);
-		world_event(w, EV_START, between(w, 100 * MS, 5 * SECOND))->from = n->id.v;
-		w->link_fault.serves_at = w->now + 12 * SECOND;
+		world_event(w, EV_START, between(w, milliseconds(100), seconds(5)))->from = n->id.v;
+		w->link_fault.serves_at = w->now + seconds(12);
 	}
-	world_event(w, EV_LINK_FAULT, between(w, 40 * SECOND, 60 * SECOND));
+	world_event(w, EV_LINK_FAULT, between(w, seconds(40), seconds(60)));
 }
 
 /* ---- the faults of nodes ---- */
@@ -74,13 +84,14 @@ static void delay_reconnections(struct world *w, unsigned node, uint64_t back_at
 	for (unsigned i = 1; i <= w->node_count; i++)
 		if (i != node)
 			w->dialing_until[node][i] = w->dialing_until[i][node] =
-				back_at + between(w, 0, 2 * SECOND);
+				back_at + between(w, 0, seconds(2));
 }
 
 static void fail_a_node(struct world *w)
 {
 	struct sim_node *n = &w->nodes[between(w, 1, w->node_count)];
-	uint64_t length = between(w, 200 * MS, per_mille(w, 500) ? 2 * SECOND : 15 * SECOND);
+	uint64_t length =
+		between(w, milliseconds(200), per_mille(w, 500) ? seconds(2) : seconds(15));
 
 	switch (sim_below(&w->random, 4)) {
 	case 0:
@@ -93,7 +104,7 @@ static void fail_a_node(struct world *w)
 		n->paused_until = w->now + length;
 		break;
 	case 2:
-		if (w->now < w->link_fault.isolated_until + 20 * SECOND)
+		if (w->now < w->link_fault.isolated_until + seconds(20))
 			break; /* links that fail so often are bad */
 		say(w, n, "is cut off");
 		length += SECOND; /* its connections survive a shorter interruption */
@@ -102,7 +113,7 @@ static void fail_a_node(struct world *w)
 		break;
 	default: fault_starve(w, n, length); break;
 	}
-	world_event(w, EV_LINK_FAULT, length + between(w, 3 * SECOND, 8 * SECOND));
+	world_event(w, EV_LINK_FAULT, length + between(w, seconds(3), seconds(8)));
 }
 
 /* ---- the life ---- */
@@ -114,7 +125,7 @@ static void begin(struct world *w)
 	f->a = per_mille(w, 700) ? w->etcd.leader.v : (unsigned)between(w, 1, w->node_count);
 	f->b = 1 + (f->a + (unsigned)sim_below(&w->random, w->node_count - 1)) % w->node_count;
 	f->began = w->now;
-	f->serves_at = w->now + SERVE_SECONDS * SECOND;
+	f->serves_at = w->now + seconds(SERVE_SECONDS);
 	f->version = w->etcd.version;
 	say(w, NULL, "fault %d begins between %u and %u", (int)f->kind, f->a, f->b);
 	if (f->kind == FAULT_CUT || f->kind == FAULT_CUT_AND_RESTARTS)
@@ -140,17 +151,20 @@ void link_fault_on_event(struct world *w)
 uint64_t link_fault_plan(struct world *w)
 {
 	struct link_fault *f = &w->link_fault;
-	uint64_t begins = BEGIN_SECONDS * SECOND + between(w, 0, SECOND);
+	uint64_t begins = seconds(BEGIN_SECONDS) + between(w, 0, SECOND);
 
 	f->kind = (enum link_fault_kind)(w->seed % (FAULT_OF_NODES + 1));
 	f->is_one_way = per_mille(w, 250);
-	f->down = per_mille(w, 300) ? between(w, SECOND, 2 * SECOND)
-				    : between(w, 2 * SECOND, 8 * SECOND);
-	f->up = f->kind == FAULT_FLAPS ? between(w, 500 * MS, 8 * SECOND)
-				       : between(w, 20 * SECOND, 200 * SECOND);
+	f->down = per_mille(w, 300) ? between(w, SECOND, seconds(2))
+				    : between(w, seconds(2), seconds(8));
+	/* A shorter interruption that is rare gets no verdict, and costs a failover each time. */
+	if (f->kind == FAULT_RARE_FLAPS && f->down < seconds(2))
+		f->down += SECOND;
+	f->up = f->kind == FAULT_FLAPS ? between(w, milliseconds(500), seconds(8))
+				       : between(w, seconds(20), seconds(200));
 	world_event(w, EV_LINK_FAULT, begins);
-	world_event(w, EV_LINK_LOOK, begins + LOOK_MILLISECONDS * MS);
-	return begins + (f->kind == FAULT_OF_NODES ? NODE_FAULTS_SECONDS : 600) * (uint64_t)SECOND;
+	world_event(w, EV_LINK_LOOK, begins + milliseconds(LOOK_MILLISECONDS));
+	return begins + seconds(f->kind == FAULT_OF_NODES ? NODE_FAULTS_SECONDS : 600);
 }
 
 /* ---- the checks ---- */
@@ -208,7 +222,7 @@ void link_fault_on_look(struct world *w)
 {
 	if (w->calm)
 		return;
-	world_event(w, EV_LINK_LOOK, LOOK_MILLISECONDS * MS);
+	world_event(w, EV_LINK_LOOK, milliseconds(LOOK_MILLISECONDS));
 	check_verdicts(w);
 	if (w->link_fault.kind == FAULT_OF_NODES)
 		return;
