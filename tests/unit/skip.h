@@ -7,10 +7,10 @@
 #include <stdio.h>
 
 /* Adds the test if it is `possible`. Prints a line for tests/runner/junit.py in either case. */
-static inline void add_test_if(bool possible, const char *why_not, TCase *t, const TTest *test)
+static inline void add_test_if(bool possible, const char *reason, TCase *t, const TTest *test)
 {
 	if (!possible) {
-		(void)printf("skipped: %s: %s\n", test->name, why_not);
+		(void)printf("skipped: %s: %s\n", test->name, reason);
 		return;
 	}
 	(void)printf("added: %s\n", test->name);
