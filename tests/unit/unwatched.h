@@ -21,6 +21,13 @@ bool router_knows(const struct router *r, enum feature f)
 	return f != FEATURE_AUDIT || router_takes_audit_entries;
 }
 
+bool router_is_throttling(const struct router *r, partition_id p)
+{
+	(void)r;
+	(void)p;
+	return false;
+}
+
 int router_owner_loop(const struct router *r, const char *account)
 {
 	(void)r;
