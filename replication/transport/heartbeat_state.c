@@ -100,7 +100,8 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 	if (f->has_opened)
 		put_opened(out, f);
 	else if (f->time != 0)
-		put_opened(out, &(struct heartbeat_frame){ .opened[0][0] = (uint64_t)f->time });
+		put_opened(out, &(struct heartbeat_frame){ .has_links = f->has_links,
+							   .opened[0][0] = (uint64_t)f->time });
 	return out->bytes - begin <= room;
 }
 

@@ -284,6 +284,24 @@ START_TEST(a_report_survives_the_wire_and_a_bad_one_is_refused)
 }
 END_TEST
 
+START_TEST(an_answer_carries_both_a_report_and_the_time)
+{
+	struct heartbeat_frame got, answer = {
+		.kind = HEARTBEAT_ANSWER,
+		.number = 1,
+		.time = 1800000000,
+		.has_links = true,
+		.links.suspects = { 1, { { 4 } } },
+	};
+	struct buf out = { 0 };
+
+	ck_assert(heartbeat_frame_put(&answer, SIZE_MAX, &out));
+	ck_assert_int_eq(heartbeat_frame_get(buf_span(&out), &got), OK);
+	ck_assert(got.time == answer.time && got.links.suspects.count == 1);
+	buf_free(&out);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("link_verdict");
@@ -304,6 +322,7 @@ int main(void)
 	tcase_add_test(all, a_node_is_an_outcast_only_while_a_peer_is_better);
 	tcase_add_test(all, dead_nodes_do_not_crowd_out_a_suspect);
 	tcase_add_loop_test(all, a_report_survives_the_wire_and_a_bad_one_is_refused, 0, 2);
+	tcase_add_test(all, an_answer_carries_both_a_report_and_the_time);
 	suite_add_tcase(s, all);
 	SRunner *r = srunner_create(s);
 
