@@ -177,11 +177,12 @@ def test_fuzzers(checkout):
 
 
 def test_the_budgets_of_the_pages(tmp_path):
-    """It runs the real check on a copy of the checkout's index, with one more page."""
+    """It runs the real check on a copy of the checkout's index, with two longer pages."""
     subprocess.run(["git", "checkout-index", "-a", "--prefix", "%s/" % tmp_path], cwd=ROOT,
                    check=True)
-    (tmp_path / "docs/more.md").write_text("word " * 47_001)
-    (tmp_path / "tests/more.md").write_text("word " * 28_001)
+    for page, words in (("docs/install.md", 47_000), ("tests/README.md", 28_000)):
+        with open(tmp_path / page, "a") as f:
+            f.write("word " * words)
     subprocess.run("git init -q && git add -A", shell=True, cwd=tmp_path, check=True)
     done = subprocess.run(["tests/lint/pages"], cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 1

@@ -8,8 +8,8 @@
  * other way round: exit 0 if the mistake is found. --mistakes prints the table of all. --measure
  * only counts how long clients wait while something is missing, and how often members change.
  * --pair simulates two nodes instead of three to five, mostly with min_insync 1. --narrow
- * simulates links that are full or lose entries, and no other faults (sim_cluster/narrow.c). --links
- * simulates ten minutes with one bad link (sim_cluster/link_faults.c). */
+ * simulates links that are full or lose entries, and no other faults (sim_cluster/narrow.c).
+ * --links simulates ten minutes with one bad link (sim_cluster/link_faults.c). */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/logfmt.h"
