@@ -96,6 +96,12 @@ class Attack:
         for c in clients:
             c.send_raw(commands)
 
+    def wait_flushed(self):
+        """On a busy machine, RocksDB's threads fall behind, and its write buffers pile up. They
+        have a limit of their own, which all accounts share."""
+        wait_until(lambda: sum(value for name, value in self.node.admin.metrics().items()
+                               if name.startswith("tidemark_rocksdb_memtable_bytes")) < 48 * MIB)
+
     def wait_idle(self):
         last = [self.loop_ms() - 1000]
 
@@ -182,6 +188,7 @@ def test_unfinished_multiappends(attack):
         for c in clients:
             c.send_raw(commands)
             assert charged(attack.node) <= 65 * MIB
+            attack.wait_flushed()
     clients[-1].send_raw(b"\r\n")
     assert clients[-1].read_line().startswith(b"a OK")
 
