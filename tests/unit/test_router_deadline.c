@@ -533,7 +533,7 @@ START_TEST(waiting_for_admission_counts_only_while_nothing_commits)
 	pass(DEADLINE_MS - 2 * SECOND_MS);
 	ck_assert(!router_is_throttling(router, router_partition(router, "joe")));
 	ck_assert(chunks_done == COMMITTED && chunks_refused == 0);
-	pass(5 * SECOND_MS);
+	pass(5 * (uint64_t)SECOND_MS);
 	ck_assert_uint_eq(chunks_refused, CHUNKS - COMMITTED - 1);
 	commit_local_op();
 	admission_free(&router->node->admission);
