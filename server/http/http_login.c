@@ -175,13 +175,19 @@ static bool find_remembered(struct http_session *s, struct auth_account *ret)
 				&s->shown_until_ms);
 }
 
-/* If the leader does not answer, the request proceeds and reports that in its own way. */
+/* If the leader does not answer, the request proceeds and reports that in its own way. One that
+ * streams its body is refused instead, because its ops have deadlines of their own (O11). */
 static void on_confirmation(struct dialog *d, const Tm__ReadFrame *f)
 {
 	struct http_session *s = http_session_of(d);
 	struct auth_account who;
 
 	assert(f->end && d->who.account == NULL);
+	if (f->outcome == TM__OUTCOME__UNAVAILABLE && s->request->route->take_body != NULL) {
+		refuse(s, AUTH_UNAVAILABLE,
+		       "The account is unavailable right now; try again later");
+		return;
+	}
 	if (f->outcome == TM__OUTCOME__SIGNED_OUT || f->outcome == TM__OUTCOME__NO_ACCOUNT)
 		http_forget_login(s);
 	else if (f->account != NULL)
