@@ -45,7 +45,7 @@
 #include <assert.h>
 
 enum { REQUESTS_MAX = 24, POOLS_MAX = 8, ANSWER_MAX_SECONDS = 120, START_DATE = 1800000000 };
-enum { LOGINS_MAX = 4 * REQUESTS_MAX };
+enum { LOGINS_MAX = 4 * REQUESTS_MAX, ARGUMENTS_MAX = 4096 };
 
 const unsigned replay_inputs = 1600;
 
@@ -568,9 +568,9 @@ const char *__asan_default_options(void)
  * An input has tens of thousands here, so that takes longer than the requests do. */
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-	static char option[] = "-entropic=0", **arguments;
+	static char option[] = "-entropic=0", *arguments[ARGUMENTS_MAX];
 
-	arguments = g_new0(char *, (size_t)*argc + 2);
+	assert(*argc + 2 <= ARGUMENTS_MAX);
 	arguments[0] = (*argv)[0];
 	arguments[1] = option;
 	memcpy(arguments + 2, *argv + 1, (size_t)(*argc - 1) * sizeof(*arguments));
