@@ -23,9 +23,9 @@ MODES = {
                         (5, "unit sim"))),
     "ci": Mode("ops/test ci", "asan", omits=("slow",), packages="build test lint package ci",
                lanes=((0, "variants"),
-                      (0, "soak blackbox_variants size"),
+                      (0, "soak blackbox_variants size gates"),
                       (5, "unit crash"),
-                      (3, "lint gates sim tsan blackbox"))),
+                      (3, "lint sim tsan blackbox"))),
     "long": Mode("ops/test long", "asan", packages="build test long"),
 }
 
