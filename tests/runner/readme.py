@@ -19,7 +19,7 @@ def stages(table: Table) -> str:
     rows += [["`%s`" % s.name, s.purpose, *(cell(table, mode, s) for mode in table.modes)]
              for s in table.stages]
     lines = ["| %s |\n" % " | ".join(row) for row in rows]
-    return "".join([lines[0], "|---" * len(rows[0]) + "|\n", *lines[1:]]).replace("|  |", "| |")
+    return "".join([lines[0], "|---" * len(rows[0]) + "|\n", *lines[1:]]).replace("|  ", "| ")
 
 
 def page() -> str:
