@@ -65,6 +65,7 @@ class Browser:
             os.close(fd)
         self.received, self.last_id, self.session = b"", 0, None
         self.errors = []  # uncaught exceptions, and violations of the Content-Security-Policy
+        self.network_log = []  # loads that failed, which explain a blank page
         target = self.call("Target.createTarget", url="about:blank")["targetId"]
         attached = self.call("Target.attachToTarget", targetId=target, flatten=True)
         self.session = attached["sessionId"]
@@ -104,6 +105,8 @@ class Browser:
             event = message.get("params", {})
             if "exceptionDetails" in event or event.get("entry", {}).get("source") == "security":
                 self.errors.append(event)
+            elif event.get("entry", {}).get("source") == "network":
+                self.network_log.append((event["entry"].get("url"), event["entry"]["text"]))
         assert "error" not in message, (method, message["error"])
         return message["result"]
 
@@ -119,7 +122,8 @@ class Browser:
         end = time.monotonic() + LIMIT
         while not (value := self.run(function, *arguments)) and value != {}:  # {} is an element
             assert not self.errors and time.monotonic() < end, (
-                arguments or function, self.errors, self.text())
+                arguments or function, self.errors, self.text(), self.run("() => location.href"),
+                self.network_log[-5:])
             time.sleep(0.05)
         return value
 
@@ -134,7 +138,8 @@ class Browser:
     def open(self, url):
         """Loads the URL as a new document, even if only its fragment differs."""
         for each in ("about:blank", url):
-            self.call("Page.navigate", url=each)
+            if error := self.call("Page.navigate", url=each).get("errorText"):
+                self.network_log.append((each, error))
 
     def reload(self):
         self.run("() => { document.body.replaceChildren(); }")
