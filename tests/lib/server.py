@@ -37,8 +37,7 @@ def binary():
 
 def with_hooks():
     """Are there crash and fault points in the binary?"""
-    with open(binary(), "rb") as f:
-        return b"TIDEMARK_CRASH_AT" in f.read()
+    return reads_variable(binary(), "TIDEMARK_CRASH_AT")
 
 
 @functools.cache
@@ -50,7 +49,7 @@ def reads_variable(program, name):
 def skip_if_hook_is_missing(env):
     """The release build ignores the variables that are hooks, so a test that sets one would miss
     its subject. All tests set the quiet time of the index, and only to save time."""
-    if "PYTEST_CURRENT_TEST" not in os.environ or reads_variable(binary(), "TIDEMARK_CRASH_AT"):
+    if "PYTEST_CURRENT_TEST" not in os.environ or with_hooks():
         return
     for name in sorted(env.keys() - INHERITED - {"TIDEMARK_INDEX_QUIET_MILLISECONDS"}):
         if name.startswith("TIDEMARK_") and not reads_variable(binary(), name):
