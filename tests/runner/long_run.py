@@ -90,8 +90,9 @@ def print_table(pieces: Pieces, results: Mapping[str, Result], since: str | None
 def gaps_of(table: Table, collected: Sequence[Test], ran: set[str],
             since: str | None) -> dict[str, list[str]]:
     """The tests that passed in a failed piece count, because that piece fails the run anyway."""
+    pieces = table.pieces()
     return gaps.passed_nowhere(table, collected, {
-        name: result for name, result in record.load().items() if name in table.pieces()
+        name: result for name, result in record.load().items() if name in pieces
         and (name in ran or state_of(result, since) in ("passed", "FAILED"))})
 
 
@@ -124,10 +125,10 @@ def judge(table: Table, chosen: Pieces, ran: set[str], since: str | None) -> Tal
     return tally
 
 
-def is_complete(table: Table, piece: str, collected: Sequence[Test], since: str | None) -> bool:
-    """Returns whether the piece has passed, and each of its tests has passed somewhere."""
-    return state_of(record.load().get(piece), since) == "passed" and \
-        not any(piece in pieces for pieces in gaps_of(table, collected, set(), since).values())
+def complete_pieces(table: Table, collected: Sequence[Test], since: str | None) -> set[str]:
+    """Returns the pieces that have passed, and whose tests have all passed somewhere."""
+    passed = {name for name, result in record.load().items() if state_of(result, since) == "passed"}
+    return passed.difference(*gaps_of(table, collected, set(), since).values())
 
 
 def run(table: Table, options: argparse.Namespace) -> Tally:
@@ -142,8 +143,12 @@ def run(table: Table, options: argparse.Namespace) -> Tally:
         return run_piece(options.piece, [job for jobs in chosen.values() for job in jobs])
 
     ran, collected = set(), collect.all_tests() if options.resume else []
+    complete = complete_pieces(table, collected, options.since) if options.resume else set()
     for name in [] if options.table else chosen:
-        if not (options.resume and is_complete(table, name, collected, options.since)):
-            record.store(name, result_of(name, chosen[name]), pieces)
-            ran.add(name)
+        if name in complete:
+            continue
+        record.store(name, result_of(name, chosen[name]), pieces)
+        ran.add(name)
+        if options.resume:
+            complete = complete_pieces(table, collected, options.since)
     return judge(table, chosen, ran, options.since)
