@@ -11,6 +11,9 @@ BLOCK = 1000
 # Tests replace the default ports of Tidemark and postsrsd in configurations, one after another. A
 # port from their blocks could be replaced twice.
 BLOCKS = [first for first in range(3000, 32000, BLOCK) if first not in (7000, 10000)]
+# Browsers, Thunderbird and Node.js refuse to connect to these (the Fetch standard's "bad ports").
+REFUSED_BY_BROWSERS = frozenset((3659, 4045, 4190, 5060, 5061, 6000, 6566, *range(6665, 6670), 6679,
+                                 6697))
 
 
 class Block:
@@ -26,7 +29,7 @@ class Block:
                 continue
         else:
             raise AssertionError("all blocks of ports are taken")
-        self.next, self.kept = self.first, set()
+        self.next, self.kept = self.first, set(REFUSED_BY_BROWSERS)
 
     def take(self, n):
         """The first of n free ports in a row; those that were given longest ago come first."""
