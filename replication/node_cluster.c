@@ -3,13 +3,16 @@
 #include "replication/cluster_setup.h"
 #include "replication/coordinator/coordinator_etcd.h"
 #include "replication/coordinator/known_nodes.h"
+#include "replication/node.h"
 #include "replication/node_placer.h"
 #include "replication/partition/last_run.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/router/router_loop.h"
 #include "replication/transport/heartbeat.h"
+#include "replication/transport/lane_health.h"
 #include "replication/transport/peer_protocol.h"
+#include "replication/transport/slow_health.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
@@ -29,6 +32,7 @@
 /* A removed node still answers the request that has removed it. Normally, the operator's command
  * stops it within this time. */
 enum { REMOVED_GRACE_MILLISECONDS = 5000 };
+enum { SURVEY_MILLISECONDS = 1000 };
 
 struct node_cluster {
 	struct loop_alarm removal; /* first; on loop 0 */
@@ -38,7 +42,8 @@ struct node_cluster {
 	struct coordinator_sink sink;
 	struct inbox **inboxes; /* of the loops */
 	struct gauge *health;
-	GArray *known; /* struct node_row: as they were before this start; fixed then */
+	struct loop_timer *survey; /* on loop 0 */
+	GArray *known;             /* struct node_row: as they were before this start; fixed then */
 
 	/* Loop 0 writes, anyone reads. */
 	_Atomic bool registered;
@@ -174,6 +179,11 @@ bool node_cluster_is_removed(const struct node *n, node_id other)
 	return is_removed;
 }
 
+static void publish_row(const struct node *n, const struct node_row *row)
+{
+	slow_health_set_row(peers_heartbeat(n->peers), row->id, row->zone, row->is_set_aside);
+}
+
 static void on_node(struct node_cluster *c, const struct node_row *row)
 {
 	struct peers *peers = c->node->peers;
@@ -185,6 +195,7 @@ static void on_node(struct node_cluster *c, const struct node_row *row)
 	if (row->id.v == c->node->db->identity.node) {
 		if (row->state != NODE_REMOVED) {
 			c->is_draining = row->state == NODE_DRAINING;
+			publish_row(c->node, row);
 			return;
 		}
 		/* Its peers ignore it, so its clients would hang. */
@@ -198,6 +209,7 @@ static void on_node(struct node_cluster *c, const struct node_row *row)
 	else if (row->address[0] != '\0' && peers_set(peers, row->id, row->address) != OK)
 		log_error("cannot connect to a node: invalid address", LOG_U64("peer", row->id.v),
 			  LOG_STR("address", row->address));
+	publish_row(c->node, row);
 }
 
 /* All of it, two digits a byte. */
@@ -301,6 +313,22 @@ static void on_event(void *data, const struct coordinator_event *e)
 	}
 }
 
+/* N13: tells the heartbeats whether this node reaches every leader. Thread: loop 0. */
+static void survey_leaders(void *data)
+{
+	const struct node *n = data;
+	struct heartbeat *h = peers_heartbeat(n->peers);
+	bool lacks = !node_is_ready(n);
+
+	for (partition_id p = { 0 }; !lacks && p.v < n->partition_count; p.v++) {
+		node_id leader = router_leader(n->routers[0], p);
+
+		lacks = leader.v != n->db->identity.node &&
+			(!node_reaches(n, leader) || lane_health_is_severed(h, leader));
+	}
+	slow_health_set_lacking(h, lacks);
+}
+
 /* ---- life ---- */
 
 static int open_peers(struct node *n, const struct node_cluster_options *o)
@@ -382,10 +410,12 @@ static void meet_again(const struct node *n)
 {
 	const struct node_row *row;
 
-	for (unsigned i = 0; (row = node_cluster_known(n, i)) != NULL; i++)
+	for (unsigned i = 0; (row = node_cluster_known(n, i)) != NULL; i++) {
 		if (row->id.v != n->db->identity.node && row->state != NODE_REMOVED &&
 		    row->address[0] != '\0')
 			(void)peers_set(n->peers, row->id, row->address);
+		publish_row(n, row);
+	}
 }
 
 static bool ran_as(void *data, const char *boot)
@@ -462,6 +492,8 @@ int node_cluster_start(struct node *n)
 	if (rc == OK) {
 		recall_protocol(n);
 		node_placer_open(n);
+		n->cluster->survey = loop_timer_new(n->loops[0], survey_leaders, n);
+		loop_timer_start(n->cluster->survey, SURVEY_MILLISECONDS, SURVEY_MILLISECONDS);
 		register_self(n, o);
 	} else {
 		log_error("cannot use etcd", LOG_SPAN("why", buf_span(&why)));
@@ -506,6 +538,7 @@ void node_cluster_close(struct node *n)
 	if (n->cluster == NULL)
 		return;
 	node_placer_close(n);
+	loop_timer_free(&n->cluster->survey);
 	peers_close(&n->peers);
 	last_run_free(&n->last_run);
 	g_hash_table_destroy(n->cluster->removed);

@@ -6,6 +6,7 @@
 #include "replication/partition/place_carry.h"
 #include "replication/transport/lane_health.h"
 #include "replication/transport/link_health.h"
+#include "replication/transport/slow_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -81,14 +82,23 @@ static unsigned leader_penalty(void *data, node_id node)
 	return link_health_leader_penalty(peers_heartbeat(n->peers), node);
 }
 
+static bool is_aside(void *data, node_id node)
+{
+	const struct node *n = ((struct node_placer *)data)->node;
+
+	return slow_health_status(peers_heartbeat(n->peers), node).is_aside;
+}
+
 /* ---- life ---- */
 
-/* G10: the orders of a node with blocked lanes may not arrive. */
+/* G10: the orders of a node with blocked lanes may not arrive, and those of a starved one are late. */
 static void update_candidacy(struct node_placer *p)
 {
 	struct coordinator *c = p->node->coordinator;
+	node_id self = { p->node->db->identity.node };
+	enum slow_state slow = slow_health_status(peers_heartbeat(p->node->peers), self).state;
 
-	if (p->is_impaired == is_impaired(p, (node_id){ p->node->db->identity.node }))
+	if (p->is_impaired == (is_impaired(p, self) || slow == SLOW_STARVED))
 		return;
 	p->is_impaired = !p->is_impaired;
 	c->placer(c, !p->is_impaired && !atomic_load(&p->has_resigned));
@@ -116,6 +126,7 @@ void node_placer_open(struct node *n)
 		.silent_since_ms = silent_since_ms,
 		.is_impaired = is_impaired,
 		.leader_penalty = leader_penalty,
+		.is_aside = is_aside,
 		.send = send_order,
 		.data = p,
 	};

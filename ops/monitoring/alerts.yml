@@ -55,6 +55,23 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarklinkbad
           procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-bad-link
 
+      # The peers report the node too, because a starved one may not answer Prometheus.
+      - alert: TidemarkNodeSlow
+        expr: max by (job, slow_node) (tidemark_slow_node_state) >= 0
+        for: 45s
+        labels: {severity: warning, problem: slow-node}
+        annotations:
+          summary: "Node {{ $labels.slow_node }} {{ if ge $value 3.0 }}is starved of CPU
+            time{{ else if ge $value 2.0 }}has a slow disk{{ else if ge $value 1.0 }}has been slow
+            repeatedly{{ else }}is set aside by the operator{{ end }}"
+          condition: A node is much slower than its peers, or is set aside.
+          description: >-
+            The cluster does not wait for this node, so changes are stored on one disk fewer. Check
+            its disk and its CPU time; `tidemark status` shows the delays. The alert ends at most 10
+            minutes after the repair, or with `tidemark node set-aside --undo`.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodeslow
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-slow-node
+
       - alert: TidemarkNodesCutOff
         expr: tidemark_peers_silent > 0
         for: 3m
@@ -310,7 +327,9 @@ groups:
       - alert: TidemarkCopiesMissing
         expr: tidemark_partitions_short_of_copies > 0
         for: 20m
-        labels: {severity: warning, covered_by: node-down network no-leader damaged disk-full}
+        labels:
+          severity: warning
+          covered_by: node-down network no-leader damaged disk-full slow-node bad-link
         annotations:
           summary: "{{ $value }} partitions led by {{ $labels.instance }} have too few replicas"
           condition: A partition has fewer replicas than `cluster.copies`.
@@ -381,7 +400,7 @@ groups:
           histogram_quantile(0.99,
           sum by (job, instance, le) (rate(tidemark_log_fsync_seconds_bucket[5m]))) > 0.1
         for: 10m
-        labels: {severity: warning, covered_on_node_by: disk-full}
+        labels: {severity: warning, covered_by: slow-node, covered_on_node_by: disk-full}
         annotations:
           summary: "Disk writes on {{ $labels.instance }} take {{ $value | humanizeDuration }} (99th
             percentile)"

@@ -84,6 +84,7 @@ struct node_row {
 	char zone[NODE_ZONE_MAX_BYTES + 1];
 	unsigned protocol;     /* the highest it speaks */
 	enum node_state state; /* what the operator wants of it */
+	bool is_set_aside;     /* by the operator (R24) */
 };
 
 /* ---- what is told ---- */

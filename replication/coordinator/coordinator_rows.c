@@ -223,6 +223,8 @@ void row_put_node(struct buf *out, const struct node_row *n)
 	set_text(j, "zone", n->zone);
 	set_number(j, "protocol", n->protocol);
 	set_text(j, "state", node_states[n->state]);
+	if (n->is_set_aside)
+		(void)json_object_set_new(j, "aside", json_true());
 	put_json(out, j);
 }
 
@@ -450,6 +452,7 @@ int row_take_node(struct span value, struct node_row *ret)
 		    get_text(j, "zone", n.zone, sizeof(n.zone)) &&
 		    get_unsigned(j, "protocol", &n.protocol) && get_state(j, &n.state);
 
+	n.is_set_aside = json_is_true(json_object_get(j, "aside"));
 	json_decref(j);
 	if (!fine)
 		return ERR_BAD_INPUT;

@@ -3,7 +3,8 @@
  *	/tidemark/<cluster uuid>/meta         {"partitions":256,"protocol":1,"keys":1,
  *	                                       "recovered":1766225687000}, if it ever was
  *	/tidemark/<cluster uuid>/node/3       {"boot":"<32 hex>","address":"10.0.0.3:7000",
- *	                                       "zone":"a","protocol":1,"state":"member"}
+ *	                                       "zone":"a","protocol":1,"state":"member"};
+ *	                                      "aside":true while it is set aside
  *	/tidemark/<cluster uuid>/part/00017   {"version":5,"leader":1,"followers":[2,3],"learner":4,
  *	                                       "former":[[5,3]],"swap":"1:<boot id>:17"};
  *	                                       "loss":4, or "lossy":true for "loss":5;

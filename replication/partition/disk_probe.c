@@ -35,6 +35,7 @@ struct disk_probe {
 	_Atomic enum disk_health result;
 	_Atomic uint64_t began_ms;  /* of the probe in progress; 0: there is none */
 	_Atomic uint64_t failed_ms; /* since when the result is DISK_FAILING; 0: it is not */
+	_Atomic uint64_t syncs, sync_us;
 };
 
 /* Returns a descriptor, or -1 with errno. */
@@ -117,10 +118,13 @@ static enum disk_health probe_file_systems(struct disk_probe *p)
 		if (k < count)
 			continue;
 		devices[count++] = st.st_dev;
+		uint64_t began_ns = clock_boot_ns();
 		enum disk_health health = probe_folder(folder, &p->fds[i]);
 
 		if (health != DISK_WORKING)
 			return health;
+		atomic_fetch_add(&p->sync_us, (clock_boot_ns() - began_ns) / 1000);
+		atomic_fetch_add(&p->syncs, 1);
 	}
 	return DISK_WORKING;
 }
@@ -203,4 +207,12 @@ uint64_t disk_probe_broken_since_ms(const struct disk_probe *p)
 	uint64_t failed_ms = atomic_load(&p->failed_ms);
 
 	return failed_ms != 0 ? failed_ms : hanging_since_ms(p);
+}
+
+void disk_probe_count_syncs(const struct disk_probe *p, uint64_t *count, uint64_t *us)
+{
+	if (p == NULL)
+		return;
+	*count += atomic_load(&p->syncs);
+	*us += atomic_load(&p->sync_us);
 }

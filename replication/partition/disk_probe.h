@@ -32,5 +32,7 @@ void disk_probe_stop(struct disk_probe **p);
 enum disk_health disk_probe_health(const struct disk_probe *p);
 /* Returns since when the disk is known to fail or hang, in ms of CLOCK_BOOTTIME, or 0. */
 uint64_t disk_probe_broken_since_ms(const struct disk_probe *p);
+/* Adds the number of syncs that have ended since the start, and their total time. */
+void disk_probe_count_syncs(const struct disk_probe *p, uint64_t *count, uint64_t *us);
 
 #endif

@@ -125,8 +125,7 @@ static void replica_tick(void *data)
 	struct owner *o = data;
 
 	each(o, partition_replica_tick);
-	each(o, partition_avoid_blocked_lanes);
-	each(o, partition_remove_outcast);
+	each(o, partition_hand_over_by_penalty);
 	snapshot_bandwidth_tick(o);
 }
 

@@ -8,6 +8,7 @@
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
 #include "replication/transport/link_health.h"
+#include "replication/transport/slow_health.h"
 #include "storage/base/logfmt.h"
 
 /* ---- commits ---- */
@@ -62,7 +63,7 @@ void partition_sample_commits(struct partition *p, uint64_t now_ms)
 	commit_watch_sample(&p->commits, &s, now_ms);
 }
 
-/* ---- blocked lanes ---- */
+/* ---- blocked lanes, bad links and slow nodes ---- */
 
 uint64_t partition_heard_ms(const struct partition *p, node_id peer)
 {
@@ -89,8 +90,17 @@ static bool may_win(const void *data, node_id node)
 	       partition_may_give_to(p, node);
 }
 
+static const char *handover_message(const struct heartbeat *h, node_id self)
+{
+	if (slow_health_penalty(h, self) > 0)
+		return "transferring leadership (this node is slow or set aside)";
+	return lane_health_penalty(h, self) > 0
+		       ? "transferring leadership (a cluster port is blocked)"
+		       : "transferring leadership (a link is bad)";
+}
+
 /* The leader acts by itself, because the placer's orders may not reach it. */
-void partition_avoid_blocked_lanes(struct partition *p)
+void partition_hand_over_by_penalty(struct partition *p)
 {
 	if (p->abandoned || p->replica.state != REPLICA_LEADING)
 		return;
@@ -99,35 +109,15 @@ void partition_avoid_blocked_lanes(struct partition *p)
 	node_id heir = place_better_leader(partition_config(p), p->id, &view);
 
 	if (heir.v != 0 && partition_hand_over(p, heir) && p->replica.state != REPLICA_LEADING)
-		log_info(lane_health_penalty(h, p->replica.self) > 0
-				 ? "transferring leadership (a cluster port is blocked)"
-				 : "transferring leadership (a link is bad)",
-			 LOG_PARTITION(p->id), LOG_U64("peer", heir.v));
+		log_info(handover_message(h, p->replica.self), LOG_PARTITION(p->id),
+			 LOG_U64("peer", heir.v));
 }
 
-/* Returns a replica on an outcast that the partition can spare, or 0. */
-static node_id spare_outcast(const struct partition *p)
+bool partition_has_learner_aside(const struct partition *p)
 {
-	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
-	const struct configuration *c = partition_config(p);
+	const struct peers *peers = p->owner->node->peers;
+	node_id learner = partition_config(p)->learner;
 
-	if (c->learner.v != 0 && link_health_is_outcast(h, c->learner))
-		return c->learner;
-	for (unsigned i = 0; c->follower_count > 1 && i < c->follower_count; i++)
-		if (link_health_is_outcast(h, c->followers[i]))
-			return c->followers[i];
-	return (node_id){ 0 };
-}
-
-void partition_remove_outcast(struct partition *p)
-{
-	/* Only G7 decides on the replicas of a partition that has too few. */
-	if (p->abandoned || p->replica.state != REPLICA_LEADING || p->replica.swap.open ||
-	    replica_lacks_members(&p->replica))
-		return;
-	node_id node = spare_outcast(p);
-
-	if (node.v != 0 && partition_leave_out(p, node))
-		log_info("removing replica (most of its links are bad)", LOG_PARTITION(p->id),
-			 LOG_U64("peer", node.v));
+	return learner.v != 0 && peers != NULL &&
+	       slow_health_status(peers_heartbeat(peers), learner).is_aside;
 }

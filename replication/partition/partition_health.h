@@ -1,12 +1,13 @@
 /* partition_health.h: what a partition does with measurements of health: it watches its own
- * commits (commit_watch.h), and moves its leadership away from blocked lanes and bad links
- * (G10, G12).
+ * commits (commit_watch.h), and moves its leadership away from blocked lanes, bad links and slow
+ * nodes (G10, G12, G13).
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_PARTITION_HEALTH_H
 #define REPLICATION_PARTITION_PARTITION_HEALTH_H
 
 #include "storage/base/ids.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct partition;
@@ -15,10 +16,9 @@ struct partition;
 void partition_sample_commits(struct partition *p, uint64_t now_ms);
 /* Hands over to a follower whose penalty is lower than this node's, if there is one. Is called
  * with each tick of a replica in a cluster. */
-void partition_avoid_blocked_lanes(struct partition *p);
-/* Removes the replica of a node whose links are mostly bad, because commits would wait for it. Is
- * called as the previous one is. */
-void partition_remove_outcast(struct partition *p);
+void partition_hand_over_by_penalty(struct partition *p);
+/* Returns true if the partition has a learner on a node that is aside (R24). */
+bool partition_has_learner_aside(const struct partition *p);
 /* Returns when the peer was last heard, in ms of CLOCK_BOOTTIME. A leader does not count the
  * heartbeats of a peer that does not answer its own, and so removes it (R4). That peer grants no
  * lease, and would take over again and again. */

@@ -15,6 +15,7 @@
 #include "replication/partition/snapshot.h"
 #include "replication/placement/place_order.h"
 #include "replication/transport/heartbeat.h"
+#include "replication/transport/slow_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
@@ -83,14 +84,20 @@ static uint64_t incarnation_of(const struct partition *p, node_id node)
 	return heartbeat_peer_boot(heartbeat_of(p), node, &boot) ? be64_get(boot.b) : 0;
 }
 
-/* R7, R20, R21: only a leader's tick needs these. */
-static void find_incarnations(const struct partition *p, struct peer_facts *facts,
-			      struct replica_input *in)
+/* R7, R20, R21, R24: only a leader's tick needs these. */
+static void find_leaders_facts(const struct partition *p, struct peer_facts *facts,
+			       struct replica_input *in)
 {
 	const struct node *n = p->owner->node;
 	const struct configuration *c = &p->replica.config;
 
+	in->zone = slow_health_status(heartbeat_of(p), p->replica.self).zone;
 	for (unsigned i = 0; i < in->peer_count; i++) {
+		struct slow_status slow = slow_health_status(heartbeat_of(p), facts[i].node);
+
+		facts[i].is_aside = slow.is_aside;
+		facts[i].zone = slow.zone;
+		facts[i].leaves = heartbeat_peer_leaves(heartbeat_of(p), facts[i].node);
 		facts[i].boot = incarnation_of(p, facts[i].node);
 		if (!replica_is_verified(&p->replica))
 			facts[i].removed = n->door->is_removed(n, facts[i].node);
@@ -122,7 +129,7 @@ void partition_step_with_facts(struct partition *p, enum replica_input_kind kind
 		in.peer_count = find_facts(p, facts);
 		find_former(p, &in);
 		if (replica_leads(&p->replica))
-			find_incarnations(p, facts, &in);
+			find_leaders_facts(p, facts, &in);
 	}
 	if (kind == INPUT_EXCEPTED)
 		count_promises(p, facts, in.peer_count);

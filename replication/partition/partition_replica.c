@@ -4,6 +4,7 @@
  * (partition_lead.c). */
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
+#include "replication/partition/partition_health.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/repair_link.h"
@@ -363,10 +364,12 @@ void partition_take_message(struct partition *p, const struct replica_message *m
 	if (p->stopped)
 		partition_decline(p, m->from);
 	else if (has_room_for(p, m))
-		partition_step(
-			p, &(struct replica_input){ .kind = INPUT_MESSAGE,
-						    .message = m,
-						    .prefers_snapshot = prefers_snapshot(p, m) });
+		partition_step(p, &(struct replica_input){
+					  .kind = INPUT_MESSAGE,
+					  .message = m,
+					  .is_aside = m->from.v == p->replica.config.learner.v &&
+						      partition_has_learner_aside(p),
+					  .prefers_snapshot = prefers_snapshot(p, m) });
 }
 
 /* ---- snapshots ---- */

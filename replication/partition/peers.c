@@ -98,6 +98,18 @@ static uint64_t disk_busy_since_ms(void *data)
 	return log_ms == 0 || (probe_ms != 0 && probe_ms < log_ms) ? probe_ms : log_ms;
 }
 
+/* The probe measures the disk while no client writes. */
+static void count_syncs(void *data, uint64_t *ret_count, uint64_t *ret_us)
+{
+	const struct peers *p = data;
+	struct log_figures log;
+
+	log_figures(p->node->db->log, &log);
+	*ret_count = log.batches;
+	*ret_us = log.sync_us;
+	disk_probe_count_syncs(p->node->disk_probe, ret_count, ret_us);
+}
+
 static bool disk_is_full(void *data)
 {
 	const struct peers *p = data;
@@ -155,6 +167,7 @@ static int open_heartbeat(struct peers *p, const struct peers_options *o, struct
 		.loops = p->node->loops,
 		.loop_count = p->node->loop_count,
 		.disk_busy_since_ms = disk_busy_since_ms,
+		.count_syncs = count_syncs,
 		.disk_is_full = disk_is_full,
 		.disk_is_scarce = disk_is_scarce,
 		.peer_back = peer_back,

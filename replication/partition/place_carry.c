@@ -1,6 +1,7 @@
 #include "replication/partition/place_carry.h"
 
 #include "replication/partition/owner.h"
+#include "replication/partition/partition_health.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/shared.h"
@@ -60,12 +61,6 @@ static bool is_worse_leader(const struct partition *p, node_id node)
 	return link_health_leader_penalty(h, node) > link_health_leader_penalty(h, p->replica.self);
 }
 
-/* G12: commits would wait for it again and again. */
-static bool is_outcast(const struct partition *p, node_id node)
-{
-	return link_health_is_outcast(peers_heartbeat(p->owner->node->peers), node);
-}
-
 static void say(const struct partition *p, const char *what, node_id node)
 {
 	log_info(what, LOG_PARTITION(p->id), LOG_U64("peer", node.v),
@@ -78,8 +73,7 @@ static void take_step(struct partition *p, struct place_step s)
 	case PLACE_NOTHING: return;
 	case PLACE_TAKE_ON:
 		if (!wants_to_leave(p, s.node) && !lacks_room(p, s.node) &&
-		    !has_worse_lanes(p, s.node) && !is_outcast(p, s.node) &&
-		    partition_take_on(p, s.node))
+		    !has_worse_lanes(p, s.node) && partition_take_on(p, s.node))
 			say(p, "adding learner (placement plan)", s.node);
 		return;
 	case PLACE_LEAVE_OUT:
@@ -105,6 +99,7 @@ static void follow_order(struct partition *p, struct place_order *o)
 		    (wants_to_leave(p, node) || is_worse_leader(p, node)))
 			o->wanted[i].ready = false;
 	}
+	o->is_learner_aside = partition_has_learner_aside(p);
 	take_step(p, place_next(c, o));
 }
 

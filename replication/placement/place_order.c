@@ -124,12 +124,16 @@ struct place_step place_next(const struct configuration *c, const struct place_o
 	node_id missing = who_is_missing(c, o), spare = who_is_too_much(c, o);
 	bool room = c->follower_count < FOLLOWERS_MAX;
 
-	if (c->learner.v != 0)
-		return about_learner(c, o);
-	if (missing.v != 0 && room)
+	if (c->learner.v != 0) {
+		struct place_step step = about_learner(c, o);
+
+		if (step.kind != PLACE_NOTHING || !o->is_learner_aside)
+			return step;
+	} else if (missing.v != 0 && room) {
 		return (struct place_step){ PLACE_TAKE_ON, missing };
-	if (spare.v != 0 && (is_complete(c, o) || (missing.v != 0 && !room)))
+	} else if (spare.v != 0 && (is_complete(c, o) || (missing.v != 0 && !room))) {
 		return (struct place_step){ PLACE_LEAVE_OUT, spare };
+	}
 	node_id successor = choose_successor(c, o);
 
 	return (struct place_step){ successor.v != 0 ? PLACE_HAND_OVER : PLACE_NOTHING, successor };

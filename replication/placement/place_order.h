@@ -18,6 +18,7 @@ struct place_order {
 		node_id node;
 		bool ready; /* it is there, and can be taken on now */
 	} wanted[PLACE_COPIES_MAX];
+	bool is_learner_aside; /* R24; is not sent, because each node knows it */
 };
 
 /* Wire format 1, big-endian: version (8) | leader (4) | count (1) | count times: node (4), ready
@@ -43,7 +44,8 @@ struct place_step {
 
 /* The next step from `c`, whose leader asks: take on who is missing and ready; when nobody is
  * missing any more, leave out who is not wanted, and hand over. While a learner is on its way
- * nothing else happens, unless it is not wanted, or not there any more while another is. */
+ * nothing else happens, unless it is not wanted, or not there any more while another is. One that
+ * is aside may stay a learner for long, and permits handovers. */
 struct place_step place_next(const struct configuration *c, const struct place_order *o);
 
 /* ---- penalties (G10, G12) ---- */

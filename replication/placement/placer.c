@@ -286,12 +286,22 @@ static node_id leader_now(const struct placer *p, unsigned id)
 	return p->plan[id].nodes[0];
 }
 
+/* R24: nothing is being copied to such a learner, so it must not hold up the moves of others. */
+static bool has_learner_aside(const struct placer *p, unsigned id)
+{
+	node_id learner = p->configs[id].learner;
+
+	return learner.v != 0 && p->options.is_aside != NULL &&
+	       p->options.is_aside(p->options.data, learner);
+}
+
 static void make_order(const struct placer *p, unsigned id, struct place_order *o)
 {
 	const struct place_wanted *w = &p->plan[id];
 
 	*o = (struct place_order){ .version = p->configs[id].version, .count = w->count };
 	o->leader = leader_now(p, id);
+	o->is_learner_aside = has_learner_aside(p, id);
 	for (unsigned i = 0; i < w->count; i++) {
 		const struct known_node *n = placer_find(p, w->nodes[i]);
 
@@ -394,7 +404,7 @@ static void count_moving(const struct placer *p, struct traffic *t)
 	for (unsigned id = 0; id < p->options.partitions; id++) {
 		struct place_order o;
 
-		if (!has_work(p, id))
+		if (!has_work(p, id) || has_learner_aside(p, id))
 			continue;
 		if (p->configs[id].learner.v != 0) {
 			count_one(p, t, p->configs[id].learner);
@@ -466,7 +476,7 @@ void placer_figures(const struct placer *p, struct placer_figures *ret)
 		bool planned = p->elected && p->configs[id].version != 0 && p->plan[id].count != 0;
 
 		ret->partitions += p->configs[id].version != 0;
-		ret->moving += p->configs[id].learner.v != 0;
+		ret->moving += p->configs[id].learner.v != 0 && !has_learner_aside(p, id);
 		if (planned && !is_as_planned(p, id))
 			ret->unfinished++;
 		else if (planned && p->configs[id].leader.v != p->plan[id].nodes[0].v &&

@@ -30,6 +30,8 @@ struct placer_options {
 	bool (*is_impaired)(void *data, node_id node);
 	/* Returns the penalty that chooses leaders (G12). May be NULL. */
 	unsigned (*leader_penalty)(void *data, node_id node);
+	/* Returns true if the node is aside (R24). May be NULL. */
+	bool (*is_aside)(void *data, node_id node);
 	/* To the leader of `p`; may get lost. */
 	void (*send)(void *data, node_id leader, partition_id p, const struct place_order *o);
 	void *data;
@@ -60,6 +62,8 @@ struct placer_wish {
 	/* Not 0: nothing of the above is wanted, but that the cluster speaks this protocol from now
 	 * on, which every node must (ERR_EXISTS). */
 	unsigned protocol;
+	/* Not ASIDE_UNCHANGED: only this is wanted. One node is set aside at a time (ERR_EXISTS). */
+	enum { ASIDE_UNCHANGED, ASIDE_SET, ASIDE_UNDONE } aside;
 	/* Once: OK, ERR_NOT_FOUND (no such node, or it is removed already), ERR_EXISTS, ERR_BUSY,
 	 * ERR_TIMED_OUT (it may still be done), ERR_UNSUPPORTED (this node is alone), ERR_CLOSED;
 	 * `why` is a line for people, empty for OK. Thread: loop 0's. */
@@ -86,7 +90,7 @@ struct placer_figures {
 	bool is_placer;
 	bool complete;       /* everything that there is has been told */
 	unsigned partitions; /* that are known */
-	unsigned moving;     /* have a learner */
+	unsigned moving;     /* have a learner that is not aside */
 	/* Only what the placer itself knows: */
 	unsigned unfinished;    /* differ from the plan in their members */
 	unsigned led_elsewhere; /* ... in their leader only, and not because of a penalty */

@@ -3,6 +3,7 @@
  * be now. */
 #include "replication/placement/placer_private.h"
 #include "storage/base/err.h"
+#include "storage/base/features.h"
 
 enum { WISH_ATTEMPTS_MAX = 8 };
 
@@ -60,6 +61,21 @@ static int check_removal(const struct placer *p, const struct placer_wish *w,
 	return OK;
 }
 
+static int check_aside(const struct placer *p, node_id node, const char **why)
+{
+	*why = "the cluster's state is still being loaded; try again";
+	if (!p->complete || p->meta_revision == 0)
+		return ERR_BUSY;
+	*why = "the upgrade is not finalized; run `tidemark node finalize` first";
+	if (!protocol_has(p->meta.protocol, FEATURE_SET_ASIDE))
+		return ERR_EXISTS;
+	*why = "another node is set aside; undo that first";
+	for (const struct known_node *n = p->nodes; n < p->nodes + p->node_count; n++)
+		if (n->row.is_set_aside && n->row.state != NODE_REMOVED && n->row.id.v != node.v)
+			return ERR_EXISTS;
+	return OK;
+}
+
 static int check_node(const struct placer *p, const struct placer_wish *w, const char **why)
 {
 	const struct known_node *n = placer_find(p, w->node);
@@ -72,7 +88,7 @@ static int check_node(const struct placer *p, const struct placer_wish *w, const
 		return ERR_NOT_FOUND;
 	if (w->state == NODE_REMOVED && n->row.state != NODE_REMOVED)
 		return check_removal(p, w, n, why);
-	return OK;
+	return w->aside == ASIDE_SET ? check_aside(p, w->node, why) : OK;
 }
 
 /* What one node does not understand must not be said to it. */
@@ -104,6 +120,10 @@ static bool want_row(const struct placer *p, const struct placer_wish *w,
 	row->kind = COORDINATOR_ROW_NODE;
 	row->revision = n->revision;
 	row->node = n->row;
+	if (w->aside != ASIDE_UNCHANGED) {
+		row->node.is_set_aside = w->aside == ASIDE_SET;
+		return row->node.is_set_aside != n->row.is_set_aside;
+	}
 	row->node.state = w->state;
 	return n->row.state != w->state;
 }

@@ -375,7 +375,7 @@ static void on_message(struct replica *r, const struct replica_input *in, struct
 
 	switch (m->kind) {
 	case MESSAGE_APPEND: follower_on_append(r, m, out); return;
-	case MESSAGE_ACK: leader_on_ack(r, m, out); return;
+	case MESSAGE_ACK: leader_on_ack(r, m, in->is_aside, out); return;
 	case MESSAGE_REFUSE: leader_on_refuse(r, m, in->prefers_snapshot, out); return;
 	case MESSAGE_TELL: on_tell(r, m, out); return;
 	case MESSAGE_OFFER: join_on_offer(r, m, out); return;

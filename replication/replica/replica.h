@@ -1,4 +1,4 @@
-/* replica.h: one partition's part in the replication protocol (R1 to R23), pure: no threads, clock,
+/* replica.h: one partition's part in the replication protocol (R1 to R24), pure: no threads, clock,
  * sockets or disk. Whoever drives it (replication/partition/partition_replica.c; tests/sim) hands
  * in one thing that happened (struct replica_input), and carries out what stands in struct
  * replica_out afterwards, in the order of its fields.
@@ -9,6 +9,7 @@
  *	replica_follower.c  R2, R3 (a member learns what is committed), R5 (until the swap)
  *	replica_swap.c      R6
  *	replica_join.c      R7, R10, R11
+ *	replica_aside.c     R24
  *	replica_rollback.c  R20, R22
  *	replica_lease.c     leases
  *
@@ -113,8 +114,10 @@ struct replica_input {
 	/* TICK: when each of config.former was heard last, in its order; 0: it can't help. */
 	uint64_t former_heard_ms[FORMER_MEMBERS_MAX];
 	uint64_t former_boot[FORMER_MEMBERS_MAX]; /* a leader's TICK: as peer_facts.boot */
-	bool full;   /* TICK: this node's disk is; what is written waits until there is room */
-	bool scarce; /* TICK: it is, or soon will be */
+	bool full;     /* TICK: this node's disk is; what is written waits until there is room */
+	bool scarce;   /* TICK: it is, or soon will be */
+	uint64_t zone; /* a leader's TICK: this node's, as peer_facts.zone */
+	bool is_aside; /* MESSAGE: the sender is the learner, and is aside (R24) */
 	/* MESSAGE: an empty learner gets a snapshot even if the log reaches back to its start. */
 	bool prefers_snapshot;
 	bool leader_compares; /* UNWANTED: all nodes know FEATURE_ROLLBACK */

@@ -122,7 +122,7 @@ static void go_on_with(struct replica *r, struct replica_peer *p, struct replica
 }
 
 void join_on_ack(struct replica *r, struct replica_peer *p, const struct replica_message *m,
-		 struct replica_out *out)
+		 bool is_aside, struct replica_out *out)
 {
 	if (!p->learner) {
 		if (m->damaged)
@@ -130,10 +130,11 @@ void join_on_ack(struct replica *r, struct replica_peer *p, const struct replica
 		return;
 	}
 	p->damaged = m->damaged;
-	go_on_with(r, p, out);
+	if (!is_aside || p->provisional) /* R24: only a tick knows whether it is needed */
+		go_on_with(r, p, out);
 }
 
-/* A provisional learner that is lost counts no more, unless its swap is open (R6). */
+/* A provisional learner that is lost or spared (R24) counts no more, unless its swap is open (R6). */
 void join_tick(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
 	notice_return(r, in);
@@ -142,7 +143,7 @@ void join_tick(struct replica *r, const struct replica_input *in, struct replica
 
 		if (!p->learner || r->swap.open)
 			continue;
-		if (leader_has_lost(r, p, in))
+		if (leader_has_lost(r, p, in) || (aside_is_spared(r, p, in) && !p->damaged))
 			p->provisional = false;
 		else if (p->answered)
 			go_on_with(r, p, out);

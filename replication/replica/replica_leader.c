@@ -302,7 +302,8 @@ static bool shows_progress(const struct replica *r, const struct replica_peer *p
 }
 
 /* R3: only Acks of the current version count. */
-void leader_on_ack(struct replica *r, const struct replica_message *m, struct replica_out *out)
+void leader_on_ack(struct replica *r, const struct replica_message *m, bool is_aside,
+		   struct replica_out *out)
 {
 	struct replica_peer *p = leader_peer(r, m->from);
 
@@ -329,7 +330,7 @@ void leader_on_ack(struct replica *r, const struct replica_message *m, struct re
 		p->sent = p->acked;
 	if (p->sent.v > p->acked.v && p->waiting_ms == 0)
 		p->waiting_ms = r->now_ms;
-	join_on_ack(r, p, m, out); /* R7 */
+	join_on_ack(r, p, m, is_aside, out); /* R7 */
 	leader_advance(r, out);
 	if (!p->stalls || p->sent.v == p->acked.v) /* R23: questions must not add to the traffic */
 		pump(r, p, out);
@@ -751,9 +752,8 @@ static bool is_question_due(const struct replica *r, const struct replica_peer *
 
 /* R23: sends an Append without entries, which the peer refuses if it lacks any that were sent.
  *
- * Without the lease somebody promises nothing, and perhaps does nothing any more: it is asked, so
- * that it can be found lost (R4). Whoever owes an answer is asked until it gives one: it counts as
- * lost meanwhile, also when it is back. */
+ * Without the lease, a peer may have stopped working, so all are asked, and R4 can find it lost. A
+ * peer that owes an answer is asked until it gives one, because it counts as lost until then. */
 static void send_question(struct replica *r, struct replica_peer *p, struct replica_out *out)
 {
 	bool waits = !p->answered || p->acked.v < r->log.last.v || p->waiting_ms != 0 ||
@@ -822,6 +822,7 @@ void leader_tick(struct replica *r, const struct replica_input *in, struct repli
 	hand_over_tick(r, in, out);
 	join_tick(r, in, out);
 	give_up_lost(r, in, out);
+	aside_tick(r, in, out);
 	if (r->resumed.version != 0 && r->state == REPLICA_LEADING && !r->swap.open)
 		swap_open(r, r->config, out); /* R22 */
 	look_for_hope(r, in);

@@ -36,6 +36,10 @@ struct peer_facts {
 	bool full;         /* ... and that its disk is full, */
 	bool scarce;       /* ... or nearly, */
 	bool stuck;        /* ... or that it can't write at all */
+	/* R24; only a leader's tick has these three. */
+	bool is_aside;
+	bool leaves;   /* it is about to stop */
+	uint64_t zone; /* is equal for the nodes of one zone */
 	/* We sent the newest heartbeat that it answered without an exception then, with this
 	 * version named. */
 	uint64_t promise_ms;

@@ -54,7 +54,8 @@ void swap_on_open(struct replica *r, struct replica_out *out);
 void leader_begin(struct replica *r, struct replica_out *out);
 void leader_end(struct replica *r);
 void leader_propose(struct replica *r, struct replica_out *out);
-void leader_on_ack(struct replica *r, const struct replica_message *m, struct replica_out *out);
+void leader_on_ack(struct replica *r, const struct replica_message *m, bool is_aside,
+		   struct replica_out *out);
 void leader_on_refuse(struct replica *r, const struct replica_message *m, bool prefers_snapshot,
 		      struct replica_out *out);
 void leader_on_sent(struct replica *r, node_id node, log_seq seq);
@@ -86,7 +87,7 @@ void join_take_on(struct replica *r, node_id node, struct replica_out *out);
 void join_leave_out(struct replica *r, node_id node, struct replica_out *out);
 /* The leader: the learner has acknowledged something. */
 void join_on_ack(struct replica *r, struct replica_peer *p, const struct replica_message *m,
-		 struct replica_out *out);
+		 bool is_aside, struct replica_out *out);
 void join_tick(struct replica *r, const struct replica_input *in, struct replica_out *out);
 /* The leader: its log does not reach back far enough for p. */
 void join_offer(struct replica *r, struct replica_peer *p, struct replica_out *out);
@@ -115,6 +116,14 @@ void damage_hand_over(struct replica *r, const struct replica_input *tick, struc
 void damage_accept(struct replica *r, struct replica_out *out);
 /* What was verified is durable: is that enough? */
 void damage_heal(struct replica *r, struct replica_out *out);
+
+/* ---- replica_aside.c ---- */
+
+/* Returns true if the peer is aside, and the partition can do without it. `in` is a tick. */
+bool aside_is_spared(const struct replica *r, const struct replica_peer *p,
+		     const struct replica_input *in);
+/* Turns such a follower into the learner. */
+void aside_tick(struct replica *r, const struct replica_input *in, struct replica_out *out);
 
 /* ---- replica_rollback.c ---- */
 

@@ -28,8 +28,9 @@ enum {
 	HEARTBEAT_MAGIC = 0x68627474,
 	ITEM_MAX_BYTES = 3 + 10 + 1, /* heartbeat_state.h, on the wire */
 	LINKS_MAX_BYTES = 1 + 2 + 1 + LINK_SUSPECTS_MAX * 5,
+	SLOW_MAX_BYTES = 1 + DELAY_KINDS * 5,
 	/* Each channel has a mark and a count of large frames. */
-	HEAD_MAX_BYTES = 1 + 10 + 2 + LINKS_MAX_BYTES + 3 +
+	HEAD_MAX_BYTES = 1 + 10 + 3 + LINKS_MAX_BYTES + SLOW_MAX_BYTES + 3 +
 			 HEARTBEAT_LANES * (1 + TRANSPORT_CHANNELS_MAX * 20),
 	INBOX_MAX = 4096,
 	FRAME_LEAST_BYTES = 4096, /* few partitions: how nodes meet is longer than their beats */
@@ -42,8 +43,8 @@ static_assert(HEAD_MAX_BYTES + UINT16_MAX * ITEM_MAX_BYTES + SEAL_OVERHEAD_BYTES
 
 struct probe {
 	struct message message; /* first */
-	_Atomic uint64_t *answered;
-	uint64_t number;
+	struct watch_loop *watch;
+	uint64_t number, asked_ms;
 };
 
 static struct heartbeat *heartbeat_of(void *data)
@@ -66,6 +67,7 @@ static void take_beat(struct heartbeat *h, struct heartbeat_peer *p, struct hear
 	heartbeat_publish_beat(h, p, &f->list);
 	atomic_store(&p->lane_report, f->lane_report);
 	link_health_take_beat(p, f);
+	p->slow_report = f->slow;
 	atomic_store(&p->sieve_ms, f->has_sieve ? now : 0);
 	atomic_store(&p->unheard_ms, 0);
 	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
@@ -157,6 +159,7 @@ static void put_beat(struct heartbeat *h, struct heartbeat_peer *p, size_t room,
 		.scarce = h->o.disk_is_scarce != NULL && h->o.disk_is_scarce(h->o.data),
 		.lane_report = lane_health_report(h, p),
 		.has_sieve = h->has_sieve,
+		.slow = h->slow_verdict.own,
 		.has_opened = true
 	};
 
@@ -215,7 +218,9 @@ static void on_probe(struct message *m, void *receiver)
 	struct probe *probe = (struct probe *)m;
 
 	(void)receiver;
-	atomic_store(probe->answered, probe->number);
+	atomic_store(&probe->watch->waited_ms,
+		     (uint32_t)MIN(clock_boot_ms() - probe->asked_ms, UINT32_MAX));
+	atomic_store(&probe->watch->answered, probe->number);
 	free(probe);
 }
 
@@ -232,8 +237,9 @@ static void ask_loop(struct heartbeat *h, unsigned i, uint64_t now)
 		return; /* at most one is under way */
 	struct probe *probe = mem_alloc(sizeof(*probe));
 	*probe = (struct probe){ .message = { .deliver = on_probe, .drop = drop_probe },
-				 .answered = &w->answered,
-				 .number = ++w->asked };
+				 .watch = w,
+				 .number = ++w->asked,
+				 .asked_ms = now };
 	w->asked_ms = now;
 	inbox_force_one(loop_inbox(h->o.loops[i]), &probe->message);
 }
@@ -323,6 +329,7 @@ static void beat(struct heartbeat *h, struct heartbeat_peer *p, uint64_t now)
 
 static void on_tick(struct heartbeat *h, uint64_t now)
 {
+	uint64_t late_ms = h->tick.due_ms == 0 ? 0 : now - h->tick.due_ms;
 	bool late = heartbeat_tick(&h->tick, now);
 
 	if (late) {
@@ -341,7 +348,10 @@ static void on_tick(struct heartbeat *h, uint64_t now)
 	}
 	h->judges_links = h->o.may_judge_links != NULL && h->o.may_judge_links(h->o.data);
 	lane_health_tick(h, now);
-	link_health_tick(h, now, late, find_stuck(h, now, SLOW_MILLISECONDS) != NULL);
+	slow_health_tick(h, now, late_ms);
+	link_health_tick(h, now, late,
+			 find_stuck(h, now, SLOW_MILLISECONDS) != NULL ||
+				 slow_verdict_is_suspect(&h->slow_verdict));
 	atomic_store(&h->ticked_ms, now); /* after the silences: heartbeat_silent_since_ms() */
 }
 

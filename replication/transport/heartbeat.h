@@ -44,6 +44,9 @@ struct heartbeat_options {
 	/* Since when the oldest write that is not on the disk yet is being written, in ms of
 	 * CLOCK_BOOTTIME; 0: there is none. 3 s of it are stuck. May be NULL. */
 	uint64_t (*disk_busy_since_ms)(void *data);
+	/* Returns how many syncs have ended since the start, and their total time. May be NULL.
+	 * Thread: the heartbeats'. */
+	void (*count_syncs)(void *data, uint64_t *ret_count, uint64_t *ret_us);
 	/* Nothing can be made durable for now. May be NULL. Thread: the heartbeats'. */
 	bool (*disk_is_full)(void *data);
 	/* It is, or soon will be. May be NULL. Thread: the heartbeats'. */
@@ -60,7 +63,7 @@ struct heartbeat_options {
 	/* Returns true if all nodes know lane probes (lane_health.h). NULL: they do not.
 	 * Thread: the heartbeats', as for the next two. */
 	bool (*may_probe)(void *data);
-	/* The same for verdicts on links (link_health.h). */
+	/* The same for verdicts on links and on slowness (link_health.h, slow_health.h). */
 	bool (*may_judge_links)(void *data);
 	/* Implemented by transport_probe(). */
 	unsigned (*send_probe)(void *data, node_id peer, enum peer_lane lane, unsigned turn,

@@ -17,6 +17,19 @@ struct histogram;
 
 enum { HEARTBEAT_PLACES = 2 * HEARTBEAT_PEERS_MAX }; /* of a hash table that stays half empty */
 
+/* What slow_health.c publishes of a node, as in struct slow_status. Anyone reads. */
+struct slow_shared {
+	/* Loop 0 writes. */
+	_Atomic uint64_t zone;
+	_Atomic bool is_set_aside;
+
+	/* The thread writes. */
+	_Atomic enum slow_state state;
+	_Atomic bool is_aside;
+	_Atomic uint32_t delay_ms, others_ms;
+	_Atomic uint64_t since_ms;
+};
+
 struct heartbeat_peer {
 	/* Fixed. */
 	node_id node;
@@ -46,6 +59,8 @@ struct heartbeat_peer {
 	 */
 	_Atomic uint64_t *named;
 
+	struct slow_shared slow;
+
 	/* The thread and the lanes (link_proof.h). */
 	struct link_proof proofs[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
 
@@ -66,7 +81,8 @@ struct heartbeat_peer {
 	uint64_t redial_ms;
 	struct lane_probe probes[LANES];
 	struct link_verdict verdict;
-	bool reports_large; /* its beats count our large frames: */
+	struct slow_report slow_report; /* of its newest beat */
+	bool reports_large;             /* its beats count our large frames: */
 	uint64_t large_told[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
 };
 
@@ -81,8 +97,9 @@ struct heartbeat_name {
 
 /* Of one loop. */
 struct watch_loop {
-	_Atomic uint64_t answered; /* number of the newest probe that the loop has taken */
-	uint64_t asked;            /* the thread only, as is the next */
+	_Atomic uint64_t answered;  /* number of the newest probe that the loop has taken */
+	_Atomic uint32_t waited_ms; /* by that probe; 0 once the thread has read it */
+	uint64_t asked;             /* the thread only, as is the next */
 	uint64_t asked_ms;
 };
 
@@ -101,6 +118,8 @@ struct heartbeat {
 	_Atomic bool stopping;
 	_Atomic bool leaving; /* we say so */
 	_Atomic bool round_wanted;
+	_Atomic bool has_all_partitions; /* slow_health_set_lacking() */
+	struct slow_shared slow;
 	_Atomic(struct heartbeat_peer *) peers[HEARTBEAT_PLACES]; /* never taken out */
 	pthread_mutex_t lock; /* names, peer_count, boots; never held across I/O */
 	GArray *names;        /* struct heartbeat_name, sorted by partition */
@@ -122,6 +141,7 @@ struct heartbeat {
 	unsigned heard_peers;
 	bool judges_links; /* FEATURE_BAD_LINKS applies */
 	struct link_survey survey;
+	struct slow_verdict slow_verdict;
 
 	/* The thread writes, anyone reads. */
 	_Atomic bool stopped;     /* we are stuck, and say so */
@@ -132,6 +152,7 @@ struct heartbeat {
 	_Atomic bool has_blocked_lane;   /* to or from any peer */
 	_Atomic unsigned link_penalty;   /* as in `survey`, as is the next */
 	_Atomic bool is_outcast;
+	_Atomic enum slow_refusal slow_refusal;
 };
 
 /* NULL: it was never in the map. Thread: any. */
@@ -173,6 +194,11 @@ void link_health_take_answer(const struct heartbeat *h, struct heartbeat_peer *p
 			     const struct heartbeat_frame *answer);
 /* Drops the verdict on a peer that was removed. */
 void link_health_forget(struct heartbeat_peer *p);
+
+/* ---- slow_health.c; thread: the heartbeats' ---- */
+
+/* Updates the verdict. This tick is `late_ms` overdue. */
+void slow_health_tick(struct heartbeat *h, uint64_t now_ms, uint64_t late_ms);
 
 /* ---- publishing; thread: the heartbeats' ---- */
 

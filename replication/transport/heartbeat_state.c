@@ -14,6 +14,7 @@ enum {
 	FLAG_SETTLED = FLAG_SIEVE << 2,
 	FLAG_OUTCAST = FLAG_SIEVE << 3
 };
+enum { SLOW_FLAG_ASIDE = 1, SLOW_FLAG_COMPLETE = 2, SLOW_STATE_SHIFT = 2 };
 enum { FLAG_ITEM_STOPPED = 1, FLAG_ITEM_GONE = 2 };
 
 /* ---- lists ---- */
@@ -52,6 +53,15 @@ static void put_links(struct buf *out, const struct link_report *r)
 	buf_put_varint(out, r->suspects.count);
 	for (unsigned i = 0; i < r->suspects.count; i++)
 		buf_put_varint(out, r->suspects.nodes[i].v);
+}
+
+static void put_slow(struct buf *out, const struct slow_report *r)
+{
+	buf_put_varint(out, (unsigned)r->state << SLOW_STATE_SHIFT |
+				    (r->is_aside ? SLOW_FLAG_ASIDE : 0) |
+				    (r->is_complete ? SLOW_FLAG_COMPLETE : 0));
+	for (enum delay_kind kind = 0; kind < DELAY_KINDS; kind++)
+		buf_put_varint(out, r->delays_ms[kind]);
 }
 
 static void put_channel(struct buf *out, const struct heartbeat_frame *f, size_t lane,
@@ -94,6 +104,8 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 	buf_put_varint(out, flags);
 	if (f->has_links)
 		put_links(out, &f->links);
+	if (f->has_links && f->kind == HEARTBEAT_BEAT)
+		put_slow(out, &f->slow);
 	buf_put_varint(out, f->list.count);
 	for (size_t i = 0; i < f->list.count; i++)
 		put_item(out, &f->list.items[i], &before);
@@ -161,6 +173,25 @@ static bool get_links(const uint8_t **at, const uint8_t *end, uint64_t flags,
 	return true;
 }
 
+static bool get_slow(const uint8_t **at, const uint8_t *end, struct heartbeat_frame *ret)
+{
+	uint64_t flags, delay_ms;
+
+	if (!ret->has_links || ret->kind != HEARTBEAT_BEAT)
+		return true;
+	if (!varint_get(at, end, &flags) || flags >> SLOW_STATE_SHIFT > SLOW_STARVED)
+		return false;
+	ret->slow = (struct slow_report){ .state = (enum slow_state)(flags >> SLOW_STATE_SHIFT),
+					  .is_aside = (flags & SLOW_FLAG_ASIDE) != 0,
+					  .is_complete = (flags & SLOW_FLAG_COMPLETE) != 0 };
+	for (enum delay_kind kind = 0; kind < DELAY_KINDS; kind++) {
+		if (!varint_get(at, end, &delay_ms) || delay_ms > UINT32_MAX)
+			return false;
+		ret->slow.delays_ms[kind] = (uint32_t)delay_ms;
+	}
+	return true;
+}
+
 static bool get_channel(const uint8_t **at, const uint8_t *end, size_t lane, unsigned channel,
 			struct heartbeat_frame *ret)
 {
@@ -197,8 +228,9 @@ int heartbeat_frame_get(struct span in, struct heartbeat_frame *ret)
 		return ERR_BAD_INPUT;
 	f.kind = (enum heartbeat_kind) * at++;
 	if (!varint_get(&at, end, &f.number) || !varint_get(&at, end, &flags) ||
-	    !get_links(&at, end, flags, &f) || !varint_get(&at, end, &count) ||
-	    !get_list(&at, end, count, &f.list) || !get_opened(&at, end, &f)) {
+	    !get_links(&at, end, flags, &f) || !get_slow(&at, end, &f) ||
+	    !varint_get(&at, end, &count) || !get_list(&at, end, count, &f.list) ||
+	    !get_opened(&at, end, &f)) {
 		heartbeat_list_free(&f.list);
 		return ERR_BAD_INPUT;
 	}

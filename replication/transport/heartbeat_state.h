@@ -15,6 +15,7 @@
 #define REPLICATION_TRANSPORT_HEARTBEAT_STATE_H
 
 #include "replication/transport/link_verdict.h"
+#include "replication/transport/slow_verdict.h"
 #include "storage/base/buf.h"
 #include "storage/base/ids.h"
 #include "storage/base/limits.h"
@@ -51,7 +52,8 @@ enum { HEARTBEAT_LANE_REPORT_BITS = 6 };
  * lane has several channels: for each lane the number of further channels and their marks.
  *
  * Since FEATURE_BAD_LINKS, a flag announces two more parts, all varints. After the flags: the
- * link's state, the penalty, the number of suspects and their ids. After each mark: `large`. */
+ * link's state, the penalty, the number of suspects and their ids, and in a beat the slow_state
+ * with its two flags, and the delays. After each mark: `large`. */
 struct heartbeat_frame {
 	enum heartbeat_kind kind;
 	uint64_t number;      /* of the beat, from 1, in one incarnation of its sender */
@@ -69,8 +71,9 @@ struct heartbeat_frame {
 	bool has_opened;                         /* else it is of an older version */
 	unsigned more_channels[HEARTBEAT_LANES]; /* that the sender has, after the first */
 	uint64_t opened[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
-	bool has_links; /* otherwise the next two are zero */
+	bool has_links; /* otherwise the next three are not sent */
 	struct link_report links;
+	struct slow_report slow;                                 /* in a beat */
 	uint64_t large[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX]; /* as in struct link_proof */
 };
 

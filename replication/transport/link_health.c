@@ -3,6 +3,7 @@
 
 #include "replication/transport/heartbeat_private.h"
 #include "replication/transport/lane_health.h"
+#include "replication/transport/slow_health.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 
@@ -39,13 +40,13 @@ uint64_t link_health_absent_since_ms(const struct heartbeat *h, node_id peer)
 
 unsigned link_health_leader_penalty(const struct heartbeat *h, node_id node)
 {
-	unsigned lanes = lane_health_penalty(h, node);
+	unsigned other = lane_health_penalty(h, node) + slow_health_penalty(h, node);
 
 	if (node.v == h->o.link.self.v)
-		return lanes + atomic_load(&h->link_penalty);
+		return other + atomic_load(&h->link_penalty);
 	const struct heartbeat_peer *p = heartbeat_peer_of(h, node);
 
-	return p == NULL ? lanes : lanes + atomic_load(&p->link_penalty);
+	return p == NULL ? other : other + atomic_load(&p->link_penalty);
 }
 
 bool link_health_is_settled(const struct heartbeat *h, node_id peer)

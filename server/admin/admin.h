@@ -34,13 +34,15 @@ enum admin_wish_kind {
 	ADMIN_WISH_DRAINING, /* ... gives them away */
 	ADMIN_WISH_REMOVED,  /* ... is empty, and never comes back */
 	ADMIN_WISH_LOST,     /* ... does not run, and never comes back, whatever it held */
+	ADMIN_WISH_ASIDE,    /* ... leads nothing, and commits do not wait for it */
+	ADMIN_WISH_NOT_ASIDE,
 	ADMIN_WISH_ACCEPT,   /* the coordinator was made anew and is right */
 	ADMIN_WISH_FINALIZE, /* what every node speaks may be spoken */
 };
 
 struct admin_wish {
 	enum admin_wish_kind kind;
-	uint32_t node;    /* of the first four */
+	uint32_t node;    /* of all but the last two */
 	const char *etcd; /* ACCEPT: where it is besides; NULL: nothing was said */
 };
 

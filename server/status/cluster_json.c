@@ -2,9 +2,11 @@
 
 #include "replication/node.h"
 #include "replication/node_cluster.h"
+#include "replication/partition/peers.h"
 #include "replication/router/router.h"
 #include "replication/transport/peer_protocol.h"
 #include "replication/transport/seal.h"
+#include "replication/transport/slow_health.h"
 #include "server/status/cluster_view.h"
 #include "server/status/probe_report.h"
 #include "storage/datadir/identity.h"
@@ -242,6 +244,10 @@ static json_t *nodes_json(const struct node *self, const struct cluster_view *v)
 				  (int)n->leads));
 		if (n->is_replaced)
 			put(json_array_get(list, i), "replaced", json_true());
+		if (n->row.is_set_aside)
+			put(json_array_get(list, i), "set_aside", json_true());
+		if (slow_health_status(peers_heartbeat(self->peers), n->row.id).is_aside)
+			put(json_array_get(list, i), "aside", json_true());
 	}
 	return list;
 }

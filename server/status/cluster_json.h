@@ -13,6 +13,7 @@
  *
  * "key" (the generation that seals) and "keys" (how many are live) are added by server_admin.c;
  * these, "min_insync", "copies", "nodes" and "placer" are there on a node of a cluster only.
+ * A node has "aside":true while it is (R24), and "set_aside":true if the operator has chosen that.
  * "partitions" are those of which this node holds a replica; "lag" is the leader's; "percent" is
  * there while a snapshot is under way, "damaged" and "why" when there is something to say,
  * "growing":true until it had min_insync members once: changes need no others than it has.

@@ -105,6 +105,9 @@ static int wish_state(struct node *n, uint32_t node, enum node_state state, cons
 int cluster_wish(struct node *n, const struct admin_wish *w, const char **ret_why)
 {
 	struct placer_wish lost = { .node = { w->node }, .state = NODE_REMOVED, .lost = true };
+	struct placer_wish aside = { .node = { w->node },
+				     .aside = w->kind == ADMIN_WISH_ASIDE ? ASIDE_SET
+									  : ASIDE_UNDONE };
 	struct placer_wish finalize = { .protocol = peer_protocol() };
 
 	switch (w->kind) {
@@ -112,6 +115,8 @@ int cluster_wish(struct node *n, const struct admin_wish *w, const char **ret_wh
 	case ADMIN_WISH_DRAINING: return wish_state(n, w->node, NODE_DRAINING, ret_why);
 	case ADMIN_WISH_REMOVED: return wish_state(n, w->node, NODE_REMOVED, ret_why);
 	case ADMIN_WISH_LOST: return wish(n, &lost, ret_why);
+	case ADMIN_WISH_ASIDE:
+	case ADMIN_WISH_NOT_ASIDE: return wish(n, &aside, ret_why);
 	case ADMIN_WISH_FINALIZE: return wish(n, &finalize, ret_why);
 	case ADMIN_WISH_ACCEPT:
 		if (node_placer(n) == NULL)

@@ -5,8 +5,10 @@
 #include "replication/partition/shared.h"
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
+#include "replication/transport/slow_health.h"
 #include "server/status/cluster_view.h"
 #include "server/status/link_report.h"
+#include "server/status/slow_report.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/metrics.h"
@@ -63,6 +65,11 @@ static bool is_heard(const struct heartbeat *h, node_id peer, uint64_t now_ms)
 	return now_ms < heartbeat_silent_since_ms(h, peer) + HEARTBEAT_SILENT_MILLISECONDS;
 }
 
+static bool is_slow(const struct heartbeat *h, node_id node)
+{
+	return slow_health_status(h, node).state > SLOW_ON_PROBATION;
+}
+
 /* Returns "HOST:PORT" of one lane, from the "HOST:CONTROL,BULK,HEARTBEAT" of the node's row. */
 static json_t *address_json(const struct cluster_view *v, node_id node, enum peer_lane lane)
 {
@@ -114,10 +121,10 @@ static void list_lanes(const struct node *n, const struct cluster_view *v, json_
 			if (lane_health_is_blocked_from(h, peers[i], lane))
 				list_blocked(blocked, v, peers[i], self, lane);
 		}
-		/* A node that has stalled reports that itself. */
+		/* A node that has stalled or is slow reports that itself. */
 		if (is_unknown && node_reaches(n, peers[i]) && !heartbeat_is_stopped(h) &&
-		    !heartbeat_peer_is_stuck(h, peers[i]) &&
-		    json_array_size(unproven) < LISTED_IDS_MAX)
+		    !heartbeat_peer_is_stuck(h, peers[i]) && !is_slow(h, self) &&
+		    !is_slow(h, peers[i]) && json_array_size(unproven) < LISTED_IDS_MAX)
 			(void)json_array_append_new(unproven, json_integer(peers[i].v));
 	}
 }
@@ -164,10 +171,10 @@ json_t *probe_report(const struct node *n, const struct cluster_view *v)
 		if (stall != NULL)
 			(void)json_array_append_new(stalled, stall);
 	}
-	return json_pack("{s:s, s:s, s:o, s:o, s:o, s:o}", "disk",
+	return json_pack("{s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "disk",
 			 disks[disk_probe_health(n->disk_probe)], "why", why == NULL ? "" : why,
 			 "blocked", blocked, "unproven", unproven, "stalled", stalled, "links",
-			 link_report_json(n));
+			 link_report_json(n), "slow", slow_report_json(n));
 }
 
 /* ---- metrics ---- */
@@ -211,6 +218,7 @@ static void collect_probes(void *data, struct metrics *into)
 	for (enum peer_lane lane = 0; lane < LANES && probes_lanes(n); lane++)
 		collect_lane(n, lane, into);
 	link_report_metrics(n, into);
+	slow_report_metrics(n, into);
 }
 
 void probe_metrics(struct metrics *m, struct node *n)

@@ -4,11 +4,11 @@
  *	{"disk":"working", "why":"",
  *	 "blocked":[{"from":2,"to":1,"lane":"bulk","address":"10.0.0.1:7144"}], "unproven":[3],
  *	 "stalled":[{"why":"..","seconds":12,"count":40,"partitions":[0,3]}],
- *	 "links":[..]}
+ *	 "links":[..], "slow":[..]}
  *
  * `disk` is unknown, working, unwritable, failing or hanging. `unproven` has the peers that answer,
  * but for whose lanes no probe has a result. `why` is probe_trouble(), if `disk` or `blocked`
- * explains it. link_report.h describes `links`. All lists are bounded. Thread: any. */
+ * explains it. link_report.h describes `links`, and slow_report.h `slow`. All lists are bounded. Thread: any. */
 #ifndef SERVER_STATUS_PROBE_REPORT_H
 #define SERVER_STATUS_PROBE_REPORT_H
 

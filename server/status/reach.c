@@ -4,6 +4,7 @@
 #include "replication/partition/peers.h"
 #include "replication/transport/lane_health.h"
 #include "replication/transport/link_health.h"
+#include "replication/transport/slow_health.h"
 #include "server/status/cluster_view.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
@@ -75,13 +76,19 @@ const char *reach_trouble(struct reach *r)
 		look(r, now);
 		r->looked_ms = clock_boot_ms();
 	}
-	if ((r->lacking_ms != 0 && r->is_cut_off) || has_lost_both_lanes(r->node))
+	enum slow_refusal refusal = slow_health_refusal(peers_heartbeat(r->node->peers));
+
+	if (refusal == SLOW_REFUSES_STARVED)
+		why = "starved of CPU time";
+	else if ((r->lacking_ms != 0 && r->is_cut_off) || has_lost_both_lanes(r->node))
 		why = "cut off from most of the other nodes";
 	else if (link_health_is_outcast(peers_heartbeat(r->node->peers),
 					(node_id){ r->node->db->identity.node }))
 		why = "the links to most of the other nodes are bad";
 	else if (r->lacking_ms != 0 && now - r->lacking_ms >= TAKEOVER_PATIENCE_MILLISECONDS)
 		why = "most accounts are unavailable";
+	else if (refusal == SLOW_REFUSES_LACKING)
+		why = "some accounts are unavailable here, but not on another node";
 	(void)pthread_mutex_unlock(&r->lock);
 	return why;
 }

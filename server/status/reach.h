@@ -12,7 +12,7 @@ void reach_free(struct reach **r);       /* accepts NULL, leaves NULL */
 
 /* Why it is not; a constant, or NULL. A node that is cut off from most of the others says so at
  * once. Where accounts only wait for a new leader, all nodes would say it, and none would be left
- * for anybody: that is given its time first. */
+ * for anybody: that is given its time first. N13 has the reasons that depend on a peer. */
 const char *reach_trouble(struct reach *r);
 
 #endif

@@ -99,7 +99,8 @@ enum feature {
 	FEATURE_ORDERED_IDS = 11,        /* leaders do not take the start of a guid for random */
 	FEATURE_AUDIT_REPLACING = 11,    /* an audit entry that is replaced counts only once */
 
-	FEATURE_BAD_LINKS = 12,   /* nodes report bad links, and leaders avoid their ends */
+	FEATURE_BAD_LINKS = 12,   /* nodes report bad links and slowness, which leaders avoid */
+	FEATURE_SET_ASIDE = 12,   /* the operator can set a node aside */
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
 	PROTOCOL_NEWEST = 12,     /* the highest version above */
 };

@@ -32,6 +32,12 @@ const char *const mistake_names[] = {
 	"verdict-never-grows",       /* one that recurs is as short as the first */
 	"unsettled-node-wins",       /* the penalty of a node that has just started is believed */
 	"small-frames-prove",        /* a lane counts as open although it drops large frames */
+	"slow-nodes-ignored",        /* no node steps aside */
+	"peers-not-compared",        /* a node steps aside although all are slow */
+	"one-stall-is-slow",         /* a single long delay is a fault */
+	"slowness-never-remembered", /* a verdict that recurs is as short as the first */
+	"aside-never-needed",        /* the node stays a learner although members are missing */
+	"aside-ignores-zones",       /* it leaves all members in one zone */
 	"chunk-overtaken",           /* a write passes an earlier one that waits for its chunk */
 	"chunk-not-synced",          /* a row names a chunk that is still being written */
 	"scope-of-first-record",     /* a load skips an entry by looking at its first record only */

@@ -192,6 +192,7 @@ void log_figures(const struct log *l, struct log_figures *ret)
 {
 	*ret = (struct log_figures){
 		.batches = counted(&l->batches),
+		.sync_us = counted(&l->sync_us),
 		.body_runs = log_bodies_runs(l->bodies),
 		.writes = counted(&l->writes),
 		.entries = counted(&l->entries),

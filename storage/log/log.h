@@ -160,6 +160,7 @@ void log_expect_loops(struct log *l, unsigned loops);
 /* For /metrics. Thread: any. */
 struct log_figures {
 	uint64_t batches;
+	uint64_t sync_us; /* the total time of their writes and syncs */
 	uint64_t body_runs;
 	uint64_t writes;
 	uint64_t entries;

@@ -71,7 +71,7 @@ struct log {
 	_Atomic bool has_parked; /* so it looks at its inbox soon, without being woken */
 	_Atomic int error;
 	_Atomic uint64_t busy_since_ms;
-	_Atomic uint64_t batches, writes, entries, bytes, full_retries;
+	_Atomic uint64_t batches, sync_us, writes, entries, bytes, full_retries;
 };
 
 /* The keys of the entries `from` up to, and without, `to`. */

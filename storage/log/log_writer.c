@@ -117,7 +117,10 @@ static int batch_write(struct log *l)
 	int rc = kv_write(l->kv, l->batch, !mistake_active("answer-before-sync"));
 	if (rc == OK) {
 		log_bulk_written(l->chunks);
-		histogram_record_ns(l->fsync, clock_boot_ns() - began);
+		uint64_t took_ns = clock_boot_ns() - began;
+
+		histogram_record_ns(l->fsync, took_ns);
+		log_count(&l->sync_us, took_ns / 1000);
 		log_count(&l->batches, 1);
 		CRASH_POINT("log.synced");
 	}

@@ -47,6 +47,7 @@ FAILURES = {
                  "LinkBad"),
     "bad-link-without-leader": ("LinkBad NodesCutOff@a PartitionWithoutLeader@a",
                                 "LinkBad PartitionWithoutLeader@a"),
+    "slow-node": ("NodeSlow SlowDisk@c CopiesMissing@a CopiesMissing@b", "NodeSlow"),
     "full-disk": ("DiskFull@a DiskAlmostFull@a DiskFillsUp@a BackupOld@a MailDeferred "
                   "ErasureOverdue@a", "DiskFull@a"),
     "stopped-replica": ("CopyDamaged@a DataDamaged@a ScrubOverdue@a ErasureOverdue@a "

@@ -77,6 +77,8 @@ CASES = {
     "NodeDown": ({"up" + A: "0x600"}, {"up" + A: "1x600", 'up{job="other"}': "0x600"}),
     "LinkBad": ({'tidemark_link_state{link="1-2"}': "3x598 1 3"},
                 {'tidemark_link_state{link="1-2"}': "0x599 3"}),
+    "NodeSlow": ({'tidemark_slow_node_state{slow_node="3"}': "2x598 1 3"},
+                 {'tidemark_slow_node_state{slow_node="3"}': "_x600 2"}),
     "NodesCutOff": ({"tidemark_peers_silent" + A: "1x600"}, {"tidemark_peers_silent" + A: "0x600"}),
     "PartitionWithoutLeader": ({"tidemark_partitions_unavailable" + A: "3x600"},
                                {"tidemark_partitions_unavailable" + A: "0x300 8 0x299"}),

@@ -24,7 +24,7 @@ import time
 
 import pytest
 
-from lib import nets
+from lib import nets, slowness
 from lib.cold_commands import wait_packed
 from lib.cold_stores import S3Mock, cold_section
 from lib.erasure import Clock
@@ -241,6 +241,19 @@ def test_the_link_to_the_leader_drops_large_packets(make_table):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("fault, seconds", [(slowness.slow_disk, 0.5), (slowness.starved, 1)],
+                         ids=["disk", "starved"])
+def test_one_node_is_slow(make_table, fault, seconds):
+    table = make_table(env=slowness.environment())
+    later = table.prepare(*KINDS)
+    with fault(table.cluster.nodes[3]["pid"], seconds):
+        table.check(served_within(20))
+        wait_until(lambda: not any(3 in (p["leader"], *p["followers"]) for p in
+                                   table.site.admin.checked("GET", "/cluster")["partitions"]))
+        table.check(served_within(0), later)
+
+
+@pytest.mark.slow
 def test_one_node_cannot_reach_etcd(make_table):
     table = make_table(has_net=True)
     in_failover = table.prepare(*KINDS)
@@ -320,6 +333,7 @@ CASES = {
     "The link between two nodes fails or flaps": [test_the_link_between_the_other_nodes_fails,
                                                   test_the_link_to_the_leader_fails],
     "A link drops large packets": [test_the_link_to_the_leader_drops_large_packets],
+    "One node or its disk is slow": [test_one_node_is_slow],
     "A node stops cleanly": [test_one_node_stops_cleanly],
     "The network splits": [test_one_node_fails, test_etcd_and_nodes_fail],
     "Two of three machines fail": [test_etcd_and_nodes_fail],

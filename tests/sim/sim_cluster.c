@@ -1,7 +1,7 @@
 /* sim_cluster.c: a cluster of real replicas in a simulated world (sim_cluster/world.h).
  *
  *	sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | --mistakes] [--measure] [--verbose]
- *	            [--pair | --narrow | --links]
+ *	            [--pair | --narrow | --links | --slow]
  *
  * A seed is a whole life: 16 seconds of misfortunes, then calm, in which everything must become
  * available again. Says the first seed that finds something, and what. With --mistake it is the
@@ -9,7 +9,8 @@
  * only counts how long clients wait while something is missing, and how often members change.
  * --pair simulates two nodes instead of three to five, mostly with min_insync 1. --narrow
  * simulates links that are full or lose entries, and no other faults (sim_cluster/narrow.c).
- * --links simulates ten minutes with one bad link (sim_cluster/link_faults.c). */
+ * --links simulates ten minutes with one bad link (sim_cluster/link_faults.c), and --slow with one
+ * slow node (sim_cluster/slow_faults.c). */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/logfmt.h"
@@ -114,7 +115,7 @@ static void add(struct totals *t, const struct world *w)
 	t->slowest_seed = w->seed;
 }
 
-static bool is_pair, is_narrow, has_link_fault;
+static bool is_pair, is_narrow, has_link_fault, has_slow_fault;
 static bool measures; /* how long clients wait, and finds nothing wrong with it */
 
 /* Empty: nothing was found. */
@@ -129,6 +130,7 @@ static void run_seed(uint64_t seed, bool verbose, struct totals *t, char why[sta
 	w->is_pair = is_pair;
 	w->is_narrow = is_narrow;
 	w->has_link_fault = has_link_fault;
+	w->has_slow_fault = has_slow_fault;
 	w->measures = measures;
 	w->chatty = verbose && getenv("SIM_MESSAGES") != NULL;
 	world_run(w);
@@ -256,8 +258,9 @@ static int find_bugs(uint64_t from, uint64_t to, bool verbose)
 
 static int usage(void)
 {
-	fprintf(stderr, "usage: sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | "
-			"--mistakes] [--measure] [--verbose] [--pair | --narrow | --links]\n");
+	fprintf(stderr,
+		"usage: sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | "
+		"--mistakes] [--measure] [--verbose] [--pair | --narrow | --links | --slow]\n");
 	return 2;
 }
 
@@ -287,6 +290,8 @@ int main(int argc, char **argv)
 			is_narrow = true;
 		} else if (strcmp(argv[i], "--links") == 0) {
 			has_link_fault = true;
+		} else if (strcmp(argv[i], "--slow") == 0) {
+			has_link_fault = has_slow_fault = true;
 		} else if (strcmp(argv[i], "--verbose") == 0) {
 			verbose = true;
 		} else {

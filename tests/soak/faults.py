@@ -10,12 +10,13 @@ import signal
 import subprocess
 import time
 
-from lib import faults
+from lib import faults, slowness
 from sites import LAST_NODE
 
 FAMILIES = {
     "kill": ["kill", "kill-leader", "stop", "kill-machine", "unmount"],
     "pause": ["pause"],
+    "slow": ["slow-disk", "starve"],
     "network": ["cut-peer", "cut-peers", "cut-etcd", "cut-off", "lossy", "late", "flap-peer",
                 "drop-large"],
     "etcd": ["kill-etcd", "pause-etcd", "kill-witness"],
@@ -108,6 +109,23 @@ class SoakFaults(faults.Faults):
         with self.bad_link("drops large packets") as ends:
             self.cluster.net.drop_large(*ends)
             self.a_while(8, 20)
+
+    # ---- one slow node
+
+    def slow_node(self, how, fault, seconds):
+        """Lasts long enough for a verdict, unless the run limits its faults."""
+        node = self.a_node()
+        self.say("node %d %s %g s" % (node, how, seconds))
+        self.excuse(node, errors=False)
+        self.cluster.status()
+        with fault(self.cluster.nodes[node]["pid"], seconds):
+            self.a_while(10, 25)
+
+    def slow_disk(self):
+        self.slow_node("syncs in", slowness.slow_disk, self.rng.choice([0.2, 0.5]))
+
+    def starve(self):
+        self.slow_node("runs for 5 % of each", slowness.starved, self.rng.choice([0.5, 1]))
 
     # ---- a disk
 

@@ -9,9 +9,9 @@ from lib.server import is_sanitized
 from tally import require
 
 KILLS = FAMILIES["kill"] + ["kill-all", "restart-all", "pause-etcd"]  # which also kills a node
-NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"] + ["upgrade-node"]
-ETCD_ABSENT = FAMILIES["etcd"] + FAMILIES["network"] + ["kill-machine", "pause"]
-STORE = FAMILIES["store"] + ["pause", "pause-standby"]  # A pause outlasts the requests under way.
+NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"] + ["upgrade-node"] + FAMILIES["slow"]
+ETCD_ABSENT = FAMILIES["etcd"] + FAMILIES["network"] + ["kill-machine", "pause", "starve"]
+STORE = FAMILIES["store"] + ["pause", "pause-standby", "starve"]  # A pause outlasts requests.
 
 # The beginning of a message, and the faults that justify it.
 JUSTIFIED = {
@@ -19,12 +19,13 @@ JUSTIFIED = {
     "messages to a peer do not arrive": FAMILIES["network"],
     "a cluster port of a peer is unreachable": ["lossy", "drop-large"],  # Heartbeats arrive.
     "the link to a peer is bad": ["cut-peer", "flap-peer", "drop-large", "lossy"],
+    "this node is slow": FAMILIES["slow"],
     "snapshot transfer incomplete": NODE_ABSENT,
     "replica is outdated, and must rejoin": NODE_ABSENT,
     "waiting for another in-sync replica": KILLS,
     # An outage or the end of the node can lose the entry of a request under way (docs/security.md).
     "the audit log may lack an entry": NODE_ABSENT + ETCD_ABSENT + ["remove-node"],
-    "a push service did not accept a message": FAMILIES["pause"],
+    "a push service did not accept a message": FAMILIES["pause"] + ["starve"],
     "etcd is unreachable": ETCD_ABSENT,
     "an etcd member does not answer": ETCD_ABSENT,
     "the object store does not answer": STORE,

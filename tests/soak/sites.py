@@ -13,7 +13,7 @@ import ssl
 import subprocess
 import tempfile
 
-from lib import compressed, nets
+from lib import compressed, nets, slowness
 from lib.cold_stores import S3Mock
 from lib.clusters import Cluster
 from lib.ports import free_ports
@@ -92,7 +92,8 @@ class Site(contextlib.ExitStack):
             self.layout["nodes"], self.layout["etcd"], PARTITIONS, net=self.net, jmap=True,
             args="--collect-after %d" % COLLECT_SECONDS, program=self.launcher,
             last_node=LAST_NODE, env={"NODE_OPTIONS": yaml(self.sections()),
-                                      "MIN_INSYNC": str(self.layout["min_insync"]), **env})
+                                      "MIN_INSYNC": str(self.layout["min_insync"]),
+                                      **slowness.environment(), **env})
         self.callback(self.end_cluster)
         self.start_standby()
 

@@ -40,6 +40,17 @@ static void next_is(const char *members, uint32_t learner, struct place_order o,
 	ck_assert_uint_eq(s.node.v, node);
 }
 
+START_TEST(a_learner_that_is_aside_permits_handovers_but_no_removal)
+{
+	struct place_order o = order("123", 2), moving = order("134", 1);
+
+	next_is("12", 3, o, PLACE_NOTHING, 0);
+	o.is_learner_aside = moving.is_learner_aside = true;
+	next_is("12", 3, o, PLACE_HAND_OVER, 2);
+	next_is("124", 3, moving, PLACE_NOTHING, 0);
+}
+END_TEST
+
 START_TEST(one_step_at_a_time)
 {
 	next_is("123", 0, order("123", 1), PLACE_NOTHING, 0);
@@ -188,6 +199,7 @@ int main(void)
 	Suite *s = suite_create("place_order");
 	TCase *c = tcase_create("place_order");
 
+	tcase_add_test(c, a_learner_that_is_aside_permits_handovers_but_no_removal);
 	tcase_add_test(c, one_step_at_a_time);
 	tcase_add_test(c, with_too_few_members_who_was_one_last_joins);
 	tcase_add_test(c, orders_on_the_wire);

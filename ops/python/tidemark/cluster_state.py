@@ -60,11 +60,14 @@ class Cluster:
             n: a for n, a in ask_all(ask, {n["id"]: n for n in nodes}).items() if a}
         self.rows = self.newest_rows()
         self.partitions = self.merge()
+        self.aside = {row["id"] for said in self.said.values() for row in said.get("nodes", [])
+                      if row.get("aside")}
         self.moving = self.moves()
         self.relayed: dict[int, Json] = {n["id"]: n["relayed"] for n in nodes if "relayed" in n}
         self.probes = {n: said["probes"] for n, said in {**self.relayed, **self.said}.items()
                        if said.get("probes")}
         self.bad_links = probes.bad_links(self.probes)
+        self.slow = probes.slow_nodes(self.probes)
 
     # ---- what there is ----
 
@@ -120,7 +123,12 @@ class Cluster:
 
     def moves(self) -> list[Json]:
         return [{"partition": p["id"], "to": p["learner"], "percent": p.get("percent", 0)}
-                for p in self.partitions if p.get("learner")]
+                for p in self.partitions if p.get("learner") and not self.has_aside(p)]
+
+    def has_aside(self, p: Json) -> bool:
+        """Returns true if the learner is aside. It keeps its copy current, and becomes a follower
+        again when the partition needs it."""
+        return p.get("learner") in self.aside
 
     def copies(self) -> int:
         return min(self.figure("copies", 1), max(len(self.members()), 1))
@@ -157,15 +165,16 @@ class Cluster:
 
     def copied(self) -> Iterator[Reason]:
         for p in self.partitions:
-            if len(self.holders(p)) < self.copies():
+            if len(self.holders(p)) + self.has_aside(p) < self.copies():
                 yield "copies", p, "%d of %d replicas" % (len(self.holders(p)), self.copies())
-            elif p.get("learner"):
+            elif p.get("learner") and not self.has_aside(p):
                 yield "moves", p, "to node %d" % p["learner"]
 
     # What there is to be healthy, in this order; health_advice.json has the advice for each.
-    CHECKS = ("running", "etcd_seen", "undamaged", "ready", "links_work", "connected", "reached",
-              "is_reached", "disks_work", "lanes_open", "others_well", "etcd_whole", "undivided",
-              "writable", "grown", "redundant", "serving", "committing", "copied", "measured")
+    CHECKS = ("running", "etcd_seen", "undamaged", "ready", "links_work", "disks_fast",
+              "not_starved", "connected", "reached", "is_reached", "disks_work", "lanes_open",
+              "others_well", "etcd_whole", "undivided", "writable", "grown", "redundant", "serving",
+              "committing", "copied", "measured")
 
     def healthy(self) -> Iterator[Reason]:
         for check in self.CHECKS:
@@ -193,7 +202,8 @@ class Cluster:
 
     def ready(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):
-            if said.get("why") and said["why"] != said.get("probes", {}).get("why"):
+            if said.get("why") and said["why"] != said.get("probes", {}).get("why") \
+                    and n not in self.slow:
                 yield "node %d: %s" % (n, said["why"]), None, ""
 
     def disks_work(self) -> Iterator[Reason]:
@@ -204,6 +214,15 @@ class Cluster:
 
     def links_work(self) -> Iterator[Reason]:
         return ((probes.link_text(link), None, "") for _, link in sorted(self.bad_links.items()))
+
+    def slow_by(self, state: str) -> list[Json]:
+        return [verdict for _, verdict in sorted(self.slow.items()) if verdict["state"] == state]
+
+    def disks_fast(self) -> Iterator[Reason]:
+        return ((verdict["what"], None, "") for verdict in self.slow_by("disk"))
+
+    def not_starved(self) -> Iterator[Reason]:
+        return ((verdict["what"], None, "") for verdict in self.slow_by("starved"))
 
     def committing(self) -> Iterator[Reason]:
         return ((text, None, "") for text in probes.stalled_partitions(self.probes))
@@ -216,13 +235,13 @@ class Cluster:
             new |= {n for n in self.far
                     if self.rows.get(n, {}).get("protocol", 0) >= probes.PROBES_PROTOCOL
                     and not any(self.is_bad_link(n, asked) for asked in self.said)}
-        return ((text, None, "") for text in probes.unknowns(self.probes, new))
+        return ((text, None, "") for text in probes.unknowns(self.probes, new - {*self.slow}))
 
     def relayed_problems(self) -> list[Json]:
         """Returns the problems of the nodes that cannot be asked from here, as the console shows
         them, except for those that the checks here derive from the probes."""
         return [p for _, node in sorted(self.relayed.items()) for p in node["problems"]
-                if p["check"] not in ("disks_work", "committing")]
+                if p["check"] not in ("disks_work", "disks_fast", "not_starved", "committing")]
 
     def others_well(self) -> Iterator[Reason]:
         return ((p["what"], None, "") for p in self.relayed_problems())
@@ -233,7 +252,7 @@ class Cluster:
         nodes = {n["id"] for n in self.processes["nodes"]}
         alone = {n for n in silent if silent[n] >= nodes - {n}}  # is_reached()
         for a, b in sorted({(min(a, b), max(a, b)) for a in silent for b in silent[a]}):
-            if {a, b} & (self.away() | alone) or self.is_bad_link(a, b):
+            if {a, b} & (self.away() | alone | {*self.slow}) or self.is_bad_link(a, b):
                 continue
             both = [str(n) for n in silent if n not in (a, b) and not {a, b} & silent[n]]
             yield "node %d and node %d cannot reach each other%s" % (
@@ -253,7 +272,7 @@ class Cluster:
         for n, said in sorted(self.said.items()):
             for row in said.get("nodes", []):
                 if row["state"] != "removed" and row["here"] and not row.get("reached", True) \
-                        and not self.is_bad_link(n, row["id"]):
+                        and not self.is_bad_link(n, row["id"]) and not {n, row["id"]} & {*self.slow}:
                     lost.setdefault((row["id"], row["address"]), []).append(str(n))
         for (node, address), by in lost.items():
             yield "node %d cannot be reached from node %s at %s" % \
@@ -331,7 +350,8 @@ class Cluster:
             yield "etcd is %s, so this node could not become a leader after a restart%s" % \
                 (health_of_etcd(c), c.get("why") and " (%s)" % c["why"] or ""), None, ""
         for p in self.partitions:
-            if node in self.holders(p) and len(self.holders(p)) - 1 < least:
+            returns = self.has_aside(p) and p["learner"] not in self.away()
+            if node in self.holders(p) and len(self.holders(p)) + returns - 1 < least:
                 yield "members", p, "fewer than min-insync (%d) would remain without this " \
                     "node%s" % (least, self.undo_drain(node))
         yield from self.serving()
@@ -349,6 +369,9 @@ class Cluster:
         others = [n for n in self.members() if n != node]
         here = [n for n in others if n not in self.away()]
         least = self.figure("min_insync", 1)
+        for n in sorted(self.aside.intersection(others)):
+            yield "node %d is slow or set aside, and its partitions cannot move; bring it back " \
+                "or drain it first" % n, None, ""
         if len(here) < least:
             start = ["start node %d or " % n for n in others if n not in here][:1]
             yield "writes require %d nodes (min-insync), but %s would remain; " \
@@ -361,6 +384,26 @@ class Cluster:
             if node in self.holders(p) or node == p.get("learner"):
                 yield "not moved yet", p, "still on node %d" % node
         yield from self.serving()
+
+    def can_spare(self, p: Json, node: int) -> bool:
+        """Repeats the leaders' rule for a node that is aside (R24)."""
+        others = [n for n in self.holders(p) if n != node]
+        zones = [self.rows.get(n, {}).get("zone", "") for n in (node, *others)]
+        return len(others) >= max(2, self.figure("min_insync", 1)) and \
+            (len(set(zones[1:])) > 1 or len(set(zones)) == 1)
+
+    def stepped_aside(self, node: int) -> Iterator[Reason]:
+        for p in self.partitions:
+            if p["leader"] == node and p["followers"]:
+                yield "not handed over yet", p, "still led by node %d" % node
+            elif node in p["followers"] and self.can_spare(p, node):
+                yield "not changed yet", p, "node %d is still in sync" % node
+        yield from self.serving()
+
+    def not_awaited(self, node: int) -> Iterator[Reason]:
+        if count := sum(node in self.holders(p) for p in self.partitions):
+            yield "without it, %d partition%s would have too few replicas or zones" % (
+                count, "s" * (count > 1)), None, ""
 
     def placed(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):

@@ -54,6 +54,18 @@ def link_text(link: Json) -> str:
     return "the link between node %d and node %d is bad: %s" % (*link["nodes"], link["evidence"])
 
 
+def slow_nodes(reports: Reports) -> dict[int, Json]:
+    """Returns the recent verdicts by node (server/status/slow_report.h). A node's own report takes
+    precedence, because it knows the delays of all its peers."""
+    found: dict[int, Json] = {}
+    for reporter, report in sorted(reports.items()):
+        for verdict in report.get("slow", []):
+            if verdict["state"] in ("disk", "starved") and (verdict["node"] == reporter or
+                                                            verdict["node"] not in found):
+                found[verdict["node"]] = verdict
+    return found
+
+
 def stalled_partitions(reports: Reports) -> Iterator[str]:
     for node, report in sorted(reports.items()):
         for stall in report["stalled"]:

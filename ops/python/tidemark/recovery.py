@@ -225,6 +225,8 @@ class Reports:
         for i, row in sorted(self.rows.items()):
             value = {k: row[k] for k in ("boot", "address", "zone", "protocol", "state")
                      if row.get(k)}
+            if row.get("set_aside"):
+                value["aside"] = True
             if row.get("state") != "removed" and i not in self.said:
                 value.pop("boot", None)
             yield "node/%d" % i, dict({"protocol": 1}, **value)

@@ -65,8 +65,9 @@ def since_of(cluster: Cluster, check: str) -> float:
     return min((at for at in begun if at), default=0)
 
 
-CAUSES = {"running", "undamaged", "links_work", "connected", "is_reached", "disks_work",
-          "lanes_open"}
+CAUSES = {"running", "undamaged", "links_work", "disks_fast", "not_starved", "connected",
+          "is_reached", "disks_work", "lanes_open"}
+SLOW_STATES = {"disks_fast": "disk", "not_starved": "starved"}
 EFFECTS = {"serving", "committing", "copied"}
 
 
@@ -93,6 +94,11 @@ def troubles_by(cluster: Cluster, check: str,
         yield from (advised(check, probes.link_text(link), commands, 0,
                             time.time() - link["seconds"])
                     for _, link in sorted(cluster.bad_links.items()))
+        return
+    if check in SLOW_STATES:
+        yield from (advised(check, verdict["detail"], commands, verdict["node"],
+                            time.time() - verdict["seconds"])
+                    for verdict in cluster.slow_by(SLOW_STATES[check]))
         return
     found = lines(getattr(cluster, check)())
     for n, text in enumerate(alike(found) if check == "etcd_seen" else found):

@@ -8,6 +8,7 @@
 #include "server/admin/reports/health_options.h"
 #include "server/admin/reports/health_probes.h"
 #include "server/admin/reports/health_sending.h"
+#include "server/admin/reports/health_slow.h"
 #include "server/admin/reports/health_standby.h"
 #include "storage/base/clock.h"
 #include "storage/base/time_units.h"
@@ -37,8 +38,7 @@ void health_report(const struct health *h, const char *check, json_int_t node, j
 	(void)json_array_append_new(h->problems, problem);
 }
 
-/* Adds the figures to the problem that was reported last. Steals `detail`. */
-static void set_detail(const struct health *h, json_t *detail)
+void health_set_detail(const struct health *h, json_t *detail)
 {
 	(void)json_object_set_new(json_array_get(h->problems, json_array_size(h->problems) - 1),
 				  "detail", detail);
@@ -157,6 +157,7 @@ static void check_running(const struct health *h, const json_t *node)
 	json_array_foreach (h->reports, i, other) {
 		if (!health_lists(json_object_get(other, "silent"), id) ||
 		    health_is_bad_link(h, admin_json_number(other, "node"), id) ||
+		    health_is_slow(h, id) || health_is_slow(h, admin_json_number(other, "node")) ||
 		    report_start(h, id) || report_start(h, admin_json_number(other, "node")))
 			continue;
 		health_report(h, "connected", id, 0,
@@ -185,7 +186,8 @@ static void check_state(const struct health *h, json_int_t id, const json_t *sum
 			h, "undamaged", id, 0,
 			json_sprintf("node %lld: %.0f of its replicas are damaged", id, damaged));
 	bool is_explained =
-		strcmp(why, admin_json_text(json_object_get(summary, "probes"), "why")) == 0;
+		strcmp(why, admin_json_text(json_object_get(summary, "probes"), "why")) == 0 ||
+		health_is_slow(h, id);
 
 	if (*why != '\0' && !is_explained && !report_start(h, id))
 		health_report(h, "ready", id, 0, json_sprintf("node %lld: %s", id, why));
@@ -212,6 +214,8 @@ static void check_partitions(const struct health *h)
 	json_array_foreach (h->partitions, i, one) {
 		json_int_t holders =
 			1 + (json_int_t)json_array_size(json_object_get(one, "followers"));
+		json_int_t joining = health_joining_learner(h, one);
+		bool has_aside = admin_json_number(one, "learner") != joining;
 
 		if (admin_json_number(one, "leader") == 0)
 			continue;
@@ -219,9 +223,10 @@ static void check_partitions(const struct health *h)
 			  admin_json_number(h->cluster, "copies") > 1;
 		if (holders < admin_json_number(h->cluster, "min_insync"))
 			++*(json_object_get(one, "growing") != NULL ? &growing : &read_only);
-		else if (holders < MIN(admin_json_number(h->cluster, "copies"), members))
+		else if (holders + has_aside <
+			 MIN(admin_json_number(h->cluster, "copies"), members))
 			short_of_copies++;
-		else if (admin_json_number(one, "learner") != 0)
+		else if (joining != 0)
 			moving++;
 	}
 	report_partitions(h, "serving",
@@ -273,12 +278,12 @@ static void check_certificate(const struct health *h, json_int_t id, const char 
 		return;
 	int count = (int)left / (is_days ? DAY_SECONDS : is_hours ? HOUR_SECONDS : 60);
 
-	set_detail(h, json_sprintf("node %lld: the certificate for %s expires in %d %s%s", id, use,
-				   count,
-				   is_days    ? "day"
-				   : is_hours ? "hour"
-					      : "minute",
-				   count == 1 ? "" : "s"));
+	health_set_detail(h, json_sprintf("node %lld: the certificate for %s expires in %d %s%s",
+					  id, use, count,
+					  is_days    ? "day"
+					  : is_hours ? "hour"
+						     : "minute",
+					  count == 1 ? "" : "s"));
 }
 
 static void check_aside(const struct health *h, json_int_t id, const char *reason,
@@ -292,8 +297,8 @@ static void check_aside(const struct health *h, json_int_t id, const char *reaso
 	char *size = bytes_text(health_metric(s, "tidemark_aside_bytes", reason, 0));
 
 	health_report(h, check, id, 0, json_sprintf("node %lld: %s set aside", id, what));
-	set_detail(h, json_sprintf("node %lld keeps aside %.0f item%s of %s data (%s)", id, items,
-				   items > 1 ? "s" : "", reason, size));
+	health_set_detail(h, json_sprintf("node %lld keeps aside %.0f item%s of %s data (%s)", id,
+					  items, items > 1 ? "s" : "", reason, size));
 	g_free(size);
 }
 
@@ -496,6 +501,7 @@ bool health_check(const struct health *h)
 		check_state(h, id, health_summary(h, id));
 	}
 	health_check_links(h);
+	health_check_slow_nodes(h);
 	health_check_probes(h);
 	check_partitions(h);
 	health_check_commits(h);

@@ -25,6 +25,8 @@ bool health_check(const struct health *h);
  * unknown. */
 void health_report(const struct health *h, const char *check, json_int_t node, json_int_t since,
 		   json_t *what);
+/* Adds the measurements to the problem that was reported last. Steals `detail`. */
+void health_set_detail(const struct health *h, json_t *detail);
 
 bool health_is_down(const struct health *h, const json_t *node);
 /* Returns NULL if the node has sent none. */

@@ -2,6 +2,7 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/health_links.h"
+#include "server/admin/reports/health_slow.h"
 #include "storage/base/clock.h"
 #include "storage/base/features.h"
 
@@ -147,7 +148,7 @@ void health_check_unknown(const struct health *h)
 		const json_t *peers = json_object_get(probes, "unproven");
 		char *ids = ids_text(peers, 0);
 
-		if (probes == NULL && owes_probes(h, node) &&
+		if (probes == NULL && owes_probes(h, node) && !health_is_slow(h, id) &&
 		    !health_is_bad_link(h, admin_json_number(h->cluster, "node"), id))
 			report_unknown(h, id, "it has sent no report", "");
 		if (strcmp(admin_json_text(probes, "disk"), "unknown") == 0)

@@ -624,8 +624,10 @@ static const struct operation operations[] = {
 	{ "POST", "/cluster/nodes/{id...}", cluster_post_node,
 	  .audit = "set the state of node {item} to {.state}",
 	  .summary = "Change the state of a node. Prefer `tidemark node`, which waits for the "
-		     "result and prints the next step.",
-	  .body = "state*:member|draining|removed|lost", .status = 204, .faults = "404 409 503" },
+		     "result and prints the next step. The states `aside` and `not-aside` are "
+		     "independent of the others.",
+	  .body = "state*:member|draining|removed|lost|aside|not-aside", .status = 204,
+	  .faults = "404 409 503" },
 	{ "POST", "/cluster/accept", cluster_post_accept,
 	  .audit = "recovered the cluster after etcd had lost data",
 	  .summary = "Recover the cluster after etcd has lost data. The field `etcd` is the URL "

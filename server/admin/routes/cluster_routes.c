@@ -72,10 +72,9 @@ static bool take_state(const char *name, struct admin_wish *w)
 		const char *name;
 		enum admin_wish_kind kind;
 	} states[] = {
-		{ "member", ADMIN_WISH_MEMBER },
-		{ "draining", ADMIN_WISH_DRAINING },
-		{ "removed", ADMIN_WISH_REMOVED },
-		{ "lost", ADMIN_WISH_LOST },
+		{ "member", ADMIN_WISH_MEMBER },   { "draining", ADMIN_WISH_DRAINING },
+		{ "removed", ADMIN_WISH_REMOVED }, { "lost", ADMIN_WISH_LOST },
+		{ "aside", ADMIN_WISH_ASIDE },     { "not-aside", ADMIN_WISH_NOT_ASIDE },
 	};
 
 	for (size_t i = 0; name != NULL && i < sizeof(states) / sizeof(states[0]); i++)
@@ -100,7 +99,8 @@ void cluster_post_node(struct account_routes *a, struct request *r)
 	else if (!json_is_object(j) || json_object_size(j) != 1 ||
 		 !take_state(json_string_value(json_object_get(j, "state")), &w))
 		request_error(r, HTTP_BAD_REQUEST,
-			      "send {\"state\":\"member\"|\"draining\"|\"removed\"|\"lost\"}");
+			      "send {\"state\":\"member\"|\"draining\"|\"removed\"|\"lost\"|"
+			      "\"aside\"|\"not-aside\"}");
 	else
 		wish(r, &w);
 	json_decref(j);

@@ -3,7 +3,8 @@
  *   GET  /cluster               what this node knows of itself, its partitions, the other nodes
  *   GET  /cluster/owner/NAME    {"partition":..,"leader":..}; leader 0: nobody is known to be it
  *
- *   POST /cluster/nodes/ID      {"state":"member"|"draining"|"removed"|"lost"}: the operator's wish
+ *   POST /cluster/nodes/ID      {"state":"member"|"draining"|"removed"|"lost"}: the operator's wish;
+ *                               independent of that, {"state":"aside"|"not-aside"}
  *
  *   POST /cluster/accept        after `ops/cluster recover`: what etcd holds now is right. Where
  *                               the node may not look yet: {"etcd":"https://HOST:PORT"}

@@ -3,6 +3,7 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/health_backups.h"
 #include "server/admin/reports/health_checks.h"
+#include "server/admin/reports/health_slow.h"
 #include "server/admin/reports/node_poll.h"
 #include "storage/base/clock.h"
 
@@ -75,7 +76,7 @@ static json_t *moving_json(const struct health *h)
 	json_array_foreach (h->partitions, i, partition) {
 		json_int_t id = admin_json_number(partition, "id");
 		json_int_t from = admin_json_number(partition, "leader");
-		json_int_t to = admin_json_number(partition, "learner");
+		json_int_t to = health_joining_learner(h, partition);
 		char key[24];
 
 		(void)snprintf(key, sizeof(key), "%lld", id);

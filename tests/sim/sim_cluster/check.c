@@ -292,6 +292,19 @@ void check_started(struct world *w, struct sim_node *n)
 		n->adopted_ever = n->disk.adopted;
 }
 
+/* Each restart removes and adds a replica, but needs no other leader. */
+void check_rest(struct world *w, uint64_t since_version, bool nodes_restart)
+{
+	enum { LEADERS_MAX = 6, CONFIGURATIONS_MAX = 20 };
+	unsigned changes = (unsigned)(w->etcd.version - since_version), leaders = 0;
+
+	for (uint64_t v = since_version; v < w->etcd.version; v++)
+		leaders += w->history[v % VERSIONS_MAX].leader.v !=
+			   w->history[(v + 1) % VERSIONS_MAX].leader.v;
+	if (leaders > LEADERS_MAX || (changes > CONFIGURATIONS_MAX && !nodes_restart))
+		check_fail(w, "rest", "%u leaders and %u configurations", leaders, changes);
+}
+
 void check_swapped(struct world *w)
 {
 	const struct configuration *c = &w->etcd;

@@ -77,6 +77,8 @@ static uint64_t sync_takes(struct world *w, const struct sim_disk *d)
 {
 	if (w->calm)
 		return between(w, 100, 3 * MS);
+	if (d->sync_time != 0)
+		return d->sync_time;
 	if (w->now < d->slow_until)
 		return between(w, 10 * MS, d->slow_by);
 	return per_mille(w, 10) ? between(w, 10 * MS, 500 * MS) : between(w, 100, 3 * MS);
@@ -85,13 +87,13 @@ static uint64_t sync_takes(struct world *w, const struct sim_disk *d)
 static struct sim_write *enqueue(struct world *w, struct sim_node *n)
 {
 	struct sim_disk *d = &n->disk;
-	uint64_t at = w->now + sync_takes(w, d);
+	uint64_t own_time = sync_takes(w, d), at = w->now + own_time;
 
 	if (d->end > d->first && d->queue[d->end - 1].done_at > at)
 		at = d->queue[d->end - 1].done_at;
 	struct sim_write *s = place_in(d);
 
-	*s = (struct sim_write){ .since = w->now, .done_at = at };
+	*s = (struct sim_write){ .since = w->now, .done_at = at, .own_time = own_time };
 	node_event(w, n, EV_SYNCED, at - w->now);
 	return s;
 }
@@ -174,6 +176,8 @@ void disk_on_synced(struct world *w, struct sim_node *n)
 		node_event(w, n, EV_SYNCED, next);
 		return;
 	}
+	n->syncs++;
+	n->sync_us += s->own_time;
 	write_happens(d, s);
 	if (s->install || s->w.cut || s->w.begin)
 		check_members(w);

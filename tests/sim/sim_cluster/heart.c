@@ -86,6 +86,7 @@ static void meet(struct sim_heart *h, uint64_t boot, uint64_t now_ms)
 	h->stuck = h->full = false;
 	h->stopped_version = 0;
 	h->names = 0;
+	h->slow = (struct slow_report){ 0 };
 	link_verdict_meet(&h->verdict, now_ms);
 	lane_probe_restart(&h->probe);
 }

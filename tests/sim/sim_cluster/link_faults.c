@@ -7,8 +7,6 @@ enum {
 	BEGIN_SECONDS = 15,
 	SERVE_SECONDS = 20,       /* after the fault has begun, */
 	WAIT_MILLISECONDS = 2500, /* no client waits longer than for a few retries */
-	LEADERS_MAX = 6,
-	CONFIGURATIONS_MAX = 20,
 	LOOK_MILLISECONDS = 100,
 	NODE_FAULTS_SECONDS = 120,
 };
@@ -203,21 +201,6 @@ static void check_clients(struct world *w)
 	}
 }
 
-static void check_changes(struct world *w)
-{
-	const struct link_fault *f = &w->link_fault;
-	unsigned changes = (unsigned)(w->etcd.version - f->version), leaders = 0;
-	/* Each restart removes and adds a replica, but needs no other leader. */
-	bool restarts = f->kind == FAULT_CUT_AND_RESTARTS;
-
-	for (uint64_t v = f->version; v < w->etcd.version; v++)
-		leaders += w->history[v % VERSIONS_MAX].leader.v !=
-			   w->history[(v + 1) % VERSIONS_MAX].leader.v;
-	if (leaders > LEADERS_MAX || (changes > CONFIGURATIONS_MAX && !restarts))
-		check_fail(w, "rest", "%u leaders and %u configurations in fault %d", leaders,
-			   changes, (int)f->kind);
-}
-
 void link_fault_on_look(struct world *w)
 {
 	if (w->calm)
@@ -227,5 +210,5 @@ void link_fault_on_look(struct world *w)
 	if (w->link_fault.kind == FAULT_OF_NODES)
 		return;
 	check_clients(w);
-	check_changes(w);
+	check_rest(w, w->link_fault.version, w->link_fault.kind == FAULT_CUT_AND_RESTARTS);
 }

@@ -36,6 +36,8 @@ struct replica_input node_facts(struct world *w, struct sim_node *n,
 			.names = h->names,
 			.full = h->full,
 			.stuck = h->stuck,
+			.is_aside = verdicts_is_aside(w, n, peers[i]),
+			.zone = w->nodes[peers[i].v].zone,
 			.yields = h->stuck ||
 				  (h->stopped_version != 0 && h->stopped_version == n->r.adopted),
 			.promise_ms = counts ? h->promise_ms : 0,
@@ -47,6 +49,7 @@ struct replica_input node_facts(struct world *w, struct sim_node *n,
 		.peers = facts,
 		.peer_count = count,
 		.full = w->now < n->full_until,
+		.zone = n->zone,
 	};
 
 	for (unsigned i = 0; i < n->r.config.former_count; i++) {
@@ -268,6 +271,7 @@ void node_start(struct world *w, struct sim_node *n)
 	n->registered = n->boot;
 	rollback_on_start(n);
 	n->map = (struct configuration){ 0 };
+	n->slow = (struct slow_verdict){ 0 };
 	place_start(w, n);
 	n->list_at = w->now + 60 * SECOND;
 	n->stuck = false;
@@ -388,7 +392,11 @@ void node_on_message(struct world *w, struct sim_node *n, struct event *e)
 		    (unsigned long long)m->prev.seq.v, (unsigned long long)m->prev.version,
 		    m->count, (unsigned long long)m->committed.v, (unsigned long long)m->verified.v,
 		    (unsigned long long)m->end.seq.v, (unsigned long long)m->end.version);
-	node_step(w, n, &(struct replica_input){ .kind = INPUT_MESSAGE, .message = &e->message });
+	node_step(w, n,
+		  &(struct replica_input){ .kind = INPUT_MESSAGE,
+					   .message = &e->message,
+					   .is_aside = m->from.v == n->r.config.learner.v &&
+						       verdicts_is_aside(w, n, m->from) });
 	if (n->r.transfer != transfer)
 		n->transfer_at = w->now;
 	service_turn(w, n);

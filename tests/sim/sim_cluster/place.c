@@ -42,12 +42,19 @@ static unsigned penalty_of(const void *data, node_id node)
 {
 	const struct sim_placer *p = data;
 
-	return verdicts_penalty(p->n, node);
+	return verdicts_penalty(p->w, p->n, node);
 }
 
 static unsigned leader_penalty(void *data, node_id node)
 {
 	return penalty_of(data, node);
+}
+
+static bool is_aside(void *data, node_id node)
+{
+	const struct sim_placer *p = data;
+
+	return verdicts_is_aside(p->w, p->n, node);
 }
 
 static void send_order(void *data, node_id leader, partition_id id, const struct place_order *o)
@@ -160,8 +167,9 @@ static void follow_order(struct world *w, struct sim_node *n, struct place_order
 {
 	for (unsigned i = 0; i < o.count; i++)
 		if (configuration_has_member(&n->r.config, o.wanted[i].node) &&
-		    verdicts_penalty(n, o.wanted[i].node) > verdicts_penalty(n, n->id))
+		    verdicts_penalty(w, n, o.wanted[i].node) > verdicts_penalty(w, n, n->id))
 			o.wanted[i].ready = false;
+	o.is_learner_aside = verdicts_is_aside(w, n, n->r.config.learner);
 	take_step(w, n, place_next(&n->r.config, &o));
 }
 
@@ -173,7 +181,7 @@ static bool may_win(const void *data, node_id node)
 					 mistake_active("unsettled-node-wins"));
 }
 
-/* As partition_avoid_blocked_lanes() does. */
+/* As partition_hand_over_by_penalty() does. */
 static void avoid_bad_links(struct world *w, struct sim_node *n)
 {
 	struct place_penalties view = { penalty_of, may_win, n->placer };
@@ -251,6 +259,7 @@ void place_start(struct world *w, struct sim_node *n)
 		.coordinator = &p->nobody,
 		.silent_since_ms = silent_since,
 		.leader_penalty = leader_penalty,
+		.is_aside = is_aside,
 		.send = send_order,
 		.data = p,
 	};

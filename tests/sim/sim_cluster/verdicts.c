@@ -1,8 +1,10 @@
-/* verdicts.c: runs the real lane probes (N9) and verdicts on links (N10) on a simulated node, as
- * replication/transport/lane_health.c and link_health.c do. */
+/* verdicts.c: runs the real lane probes (N9) and the verdicts on links (N10) and on slowness (N12)
+ * on a simulated node, as replication/transport/lane_health.c, link_health.c and slow_health.c do. */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/mistakes.h"
+
+#include <glib.h>
 
 /* A probe arrives immediately or never. */
 static void send_probe(struct world *w, const struct sim_node *n, struct sim_node *peer)
@@ -34,12 +36,44 @@ static void probe_lane(struct world *w, struct sim_node *n, struct sim_node *pee
 	lane_probe_sent(&h->probe, 0, h->probes_told, now_ms);
 }
 
+/* The loops and the heartbeats of a paused node wait alike. */
+static void judge_slowness(struct world *w, struct sim_node *n, uint64_t late_ms)
+{
+	struct slow_peer peers[NODES_MAX];
+	enum slow_state before = n->slow.own.state;
+	uint64_t now_ms = node_ms(w, n);
+	unsigned count = 0;
+
+	if (w->now >= n->probed_at + 2 * SECOND + n->disk.sync_time) { /* the disk probe */
+		n->probed_at = w->now;
+		n->syncs++;
+		n->sync_us += n->disk.sync_time;
+	}
+	for (unsigned i = 1; i <= w->node_count; i++)
+		if (i != n->id.v && now_ms < n->hearts[i].heard_ms + LINK_ABSENT_MILLISECONDS)
+			peers[count++] = (struct slow_peer){ .node = w->nodes[i].id,
+							     .report = n->hearts[i].slow };
+	struct slow_sample s = { .self = n->id,
+				 .now_ms = now_ms,
+				 .syncs = n->syncs,
+				 .sync_us = n->sync_us,
+				 .loop_ms = (uint32_t)late_ms };
+
+	slow_verdict_tick(&n->slow, &s, peers, count);
+	if (n->slow.own.state != before)
+		say(w, n, "its slow state: %d", (int)n->slow.own.state);
+}
+
 void verdicts_tick(struct world *w, struct sim_node *n)
 {
 	uint64_t now_ms = node_ms(w, n), before_ms = n->survey.now_ms;
 	bool is_late = now_ms > before_ms + HEARTBEAT_MILLISECONDS + HEARTBEAT_LATE_MILLISECONDS;
 
-	link_survey_begin(&n->survey, now_ms, is_late, n->stuck || w->now < n->starving_until);
+	if (w->has_slow_fault && before_ms != 0)
+		judge_slowness(w, n, now_ms - MIN(now_ms, before_ms + HEARTBEAT_MILLISECONDS));
+	link_survey_begin(&n->survey, now_ms, is_late,
+			  n->stuck || w->now < n->starving_until ||
+				  slow_verdict_is_suspect(&n->slow));
 	for (unsigned i = 1; i <= w->node_count; i++) {
 		struct sim_heart *h = &n->hearts[i];
 		enum link_state before = h->verdict.own;
@@ -59,6 +93,7 @@ void verdicts_put_beat(const struct sim_node *n, struct event *beat)
 	const struct sim_heart *h = &n->hearts[beat->node];
 
 	beat->links = link_survey_report(&n->survey, &h->verdict);
+	beat->slow = n->slow.own;
 	beat->probes_taken = h->probes_taken;
 	beat->is_blocked = h->probe.state == LANE_BLOCKED;
 }
@@ -68,6 +103,7 @@ void verdicts_on_beat(struct sim_node *n, const struct event *beat)
 	struct sim_heart *h = &n->hearts[beat->from];
 
 	h->verdict.reported = beat->links;
+	h->slow = beat->slow;
 	h->probes_told = beat->probes_taken;
 	h->is_blocked_from = beat->is_blocked;
 }
@@ -96,9 +132,29 @@ void verdicts_on_answer(const struct world *w, struct sim_node *n, const struct 
 				      node_ms(w, n));
 }
 
-unsigned verdicts_penalty(const struct sim_node *n, node_id node)
+static const struct slow_report *report_of(const struct sim_node *n, node_id node)
 {
+	return node.v == n->id.v ? &n->slow.own : &n->hearts[node.v].slow;
+}
+
+/* In some lives with random faults, the operator sets one node aside after the other. */
+static bool is_set_aside(const struct world *w, node_id node)
+{
+	return !w->patient && w->seed % 7 == 3 &&
+	       node.v == 1 + (w->seed + w->now / SECOND / 3) % w->node_count;
+}
+
+bool verdicts_is_aside(const struct world *w, const struct sim_node *n, node_id node)
+{
+	return !w->calm && (report_of(n, node)->is_aside || is_set_aside(w, node));
+}
+
+unsigned verdicts_penalty(const struct world *w, const struct sim_node *n, node_id node)
+{
+	bool is_slow = report_of(n, node)->state != SLOW_NOT || is_set_aside(w, node);
+	unsigned slow = is_slow && !w->calm ? SLOW_PENALTY : 0;
+
 	if (node.v == n->id.v)
-		return n->survey.penalty;
-	return link_survey_penalty_of(&n->survey, &n->hearts[node.v].verdict);
+		return slow + n->survey.penalty;
+	return slow + link_survey_penalty_of(&n->survey, &n->hearts[node.v].verdict);
 }

@@ -188,6 +188,8 @@ static void carry_out(struct world *w, struct event *e)
 	case EV_LOOK: avail_on_look(w); return;
 	case EV_LINK_FAULT: link_fault_on_event(w); return;
 	case EV_LINK_LOOK: link_fault_on_look(w); return;
+	case EV_SLOW_FAULT: slow_fault_on_event(w); return;
+	case EV_SLOW_LOOK: slow_fault_on_look(w); return;
 	case EV_START: start_again(w, e); return;
 	case EV_RECOVER: recover_on_event(w); return;
 	}
@@ -357,6 +359,8 @@ static void settle(struct world *w)
 /* Returns when the faults stop. */
 static uint64_t plan_faults(struct world *w)
 {
+	if (w->has_slow_fault)
+		return slow_fault_plan(w);
 	if (w->has_link_fault)
 		return link_fault_plan(w);
 	if (w->rolls_back)

@@ -15,6 +15,7 @@
 #include "replication/replica/replica.h"
 #include "replication/transport/lane_probe.h"
 #include "replication/transport/link_verdict.h"
+#include "replication/transport/slow_verdict.h"
 
 enum {
 	NODES_MAX = 5,
@@ -51,6 +52,7 @@ struct sim_write {
 	struct configuration config; /* with w.adopt */
 	log_seq committed;
 	uint64_t since, done_at;
+	uint64_t own_time; /* without the wait for earlier writes */
 };
 
 struct sim_disk {
@@ -68,6 +70,7 @@ struct sim_disk {
 	struct sim_write *queue;
 	size_t first, end, capacity; /* of the queue */
 	uint64_t slow_until, slow_by;
+	uint64_t sync_time; /* of every sync in a life of slow_faults.c; 0: the usual one */
 };
 
 /* ---- heartbeats ---- */
@@ -90,6 +93,7 @@ struct sim_heart {       /* what one node knows of another one */
 	struct lane_probe probe;
 	uint64_t probes_taken, probes_told; /* of the peer's; of ours, as it reports */
 	bool is_blocked_from;
+	struct slow_report slow;
 };
 
 /* ---- nodes ---- */
@@ -124,6 +128,9 @@ struct sim_node {
 	bool has_copy;
 	struct sim_heart hearts[NODES_MAX + 1];
 	struct link_survey survey;
+	struct slow_verdict slow;
+	uint64_t syncs, sync_us, probed_at; /* for that verdict */
+	uint64_t zone;
 
 	/* Ops: as replication/partition/partition.c. */
 	struct waiting_op waiting[WAITING_MAX];
@@ -209,6 +216,8 @@ enum event_kind {
 	EV_LOOK,
 	EV_LINK_FAULT,
 	EV_LINK_LOOK,
+	EV_SLOW_FAULT,
+	EV_SLOW_LOOK,
 	EV_START,
 	EV_RECOVER, /* somebody tries to make etcd anew */
 };
@@ -236,6 +245,7 @@ struct event {
 		struct place_order place;
 		struct { /* EV_BEAT, EV_BEAT_ANSWER */
 			struct link_report links;
+			struct slow_report slow;
 			uint64_t probes_taken;
 			bool is_blocked;
 		};
@@ -281,6 +291,26 @@ struct link_fault {
 	uint64_t serves_at;      /* from then on, every client must be served */
 };
 
+enum slow_fault_kind {
+	SLOW_FAULT_DISK,
+	SLOW_FAULT_STARVED,
+	SLOW_FAULT_FLAPS,
+	SLOW_FAULT_AND_RESTARTS, /* of other nodes */
+	SLOW_FAULT_ONLY_ZONE,    /* all other nodes share the second zone */
+	SLOW_FAULT_ALL_DISKS,
+	SLOW_FAULT_STALLS, /* single ones, with fast periods in between */
+};
+
+struct slow_fault {
+	enum slow_fault_kind kind;
+	unsigned node;      /* 0: it has not begun */
+	uint64_t delay;     /* of each sync or pause */
+	uint64_t version;   /* when it began */
+	uint64_t serves_at; /* from then on, the clients of the other nodes must be served, */
+	uint64_t rests_at;  /* and from then on quickly */
+	unsigned looks, late_looks;
+};
+
 struct committed {
 	uint64_t version;
 	uint64_t id;
@@ -310,8 +340,10 @@ struct world {
 	uint64_t mute_until[NODES_MAX + 1][NODES_MAX + 1];
 	uint64_t dialing_until[NODES_MAX + 1][NODES_MAX + 1]; /* until then everything is lost */
 	unsigned loss, slow;                                  /* per mille */
-	bool has_link_fault;                                  /* a life of link_faults.c */
+	bool has_link_fault; /* a life of link_faults.c or slow_faults.c */
+	bool has_slow_fault; /* the latter */
 	struct link_fault link_fault;
+	struct slow_fault slow_fault;
 
 	/* What kind of world it is, per mille if nothing else is said. */
 	unsigned doubles;
@@ -451,7 +483,16 @@ void verdicts_put_answer(const struct world *w, const struct sim_node *n, const 
 void verdicts_on_beat(struct sim_node *n, const struct event *beat);
 void verdicts_on_answer(const struct world *w, struct sim_node *n, const struct event *answer);
 /* Returns the penalty of a node as n sees it (G12). */
-unsigned verdicts_penalty(const struct sim_node *n, node_id node);
+unsigned verdicts_penalty(const struct world *w, const struct sim_node *n, node_id node);
+/* Returns true if n takes the node to be aside (R24). */
+bool verdicts_is_aside(const struct world *w, const struct sim_node *n, node_id node);
+
+/* ---- slow_faults.c ---- */
+
+/* Returns when the fault ends. */
+uint64_t slow_fault_plan(struct world *w);
+void slow_fault_on_event(struct world *w);
+void slow_fault_on_look(struct world *w);
 
 /* ---- link_faults.c ---- */
 
@@ -595,6 +636,8 @@ void check_step(struct world *w, struct sim_node *n, const struct replica_input 
 void check_applies(struct world *w, struct sim_node *n, const struct log_entry *e);
 /* R22: n is about to drop its copy, or to install a snapshot. */
 void check_discards(struct world *w, const struct sim_node *n, const struct replica_out *out);
+/* Checks how often the leader and, unless nodes restart, the configuration have changed. */
+void check_rest(struct world *w, uint64_t since_version, bool nodes_restart);
 void check_swapped(struct world *w);
 /* I1, after a disk has changed. */
 void check_members(struct world *w);

@@ -107,6 +107,14 @@ COMMAND = Command(
           empty.""", (),
           (Option("--undo", "", "Cancel a drain that is in progress or has finished."), NODE,
            API_TOKEN)),
+     Verb("set-aside", "let the cluster continue without waiting for this node",
+          "node.set_aside:run",
+          """Sets this node aside, for example while its disk is being repaired. It leads no
+          partitions, and changes do not wait for it, but it keeps its replicas current and serves
+          clients. A partition still waits for it if fewer than two replicas, fewer than
+          cluster.min-insync or only one zone would remain. The setting survives restarts. Only one
+          node can be set aside at a time.""", (),
+          (Option("--undo", "", "Bring the node back."), NODE, API_TOKEN)),
      Verb("remove", "remove this machine or a lost node from the cluster", "node.remove:run",
           "Removes this machine from the cluster. You must drain the node first.", (),
           (Option("--witness", "", "Instead, remove the cluster's witness."),
