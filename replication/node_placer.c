@@ -91,7 +91,8 @@ static bool is_aside(void *data, node_id node)
 
 /* ---- life ---- */
 
-/* G10: the orders of a node with blocked lanes may not arrive, and those of a starved one are late. */
+/* G10: the orders of a node with blocked lanes may not arrive, and those of a starved one are
+ * late. */
 static void update_candidacy(struct node_placer *p)
 {
 	struct coordinator *c = p->node->coordinator;

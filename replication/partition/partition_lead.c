@@ -106,6 +106,17 @@ static void find_leaders_facts(const struct partition *p, struct peer_facts *fac
 		in->former_boot[i] = incarnation_of(p, c->former[i].node);
 }
 
+/* G13: only a follower's tick needs this. */
+static void find_starved_leader(const struct partition *p, struct peer_facts *facts, unsigned count)
+{
+	const struct heartbeat *h = heartbeat_of(p);
+
+	for (unsigned i = 0; i < count; i++)
+		facts[i].is_starved = facts[i].node.v == p->replica.config.leader.v &&
+				      slow_health_status(h, facts[i].node).state == SLOW_STARVED &&
+				      slow_health_penalty(h, p->replica.self) == 0;
+}
+
 /* Those that could be members again. */
 static void find_former(const struct partition *p, struct replica_input *in)
 {
@@ -130,6 +141,8 @@ void partition_step_with_facts(struct partition *p, enum replica_input_kind kind
 		find_former(p, &in);
 		if (replica_leads(&p->replica))
 			find_leaders_facts(p, facts, &in);
+		else
+			find_starved_leader(p, facts, in.peer_count);
 	}
 	if (kind == INPUT_EXCEPTED)
 		count_promises(p, facts, in.peer_count);

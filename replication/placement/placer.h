@@ -62,7 +62,8 @@ struct placer_wish {
 	/* Not 0: nothing of the above is wanted, but that the cluster speaks this protocol from now
 	 * on, which every node must (ERR_EXISTS). */
 	unsigned protocol;
-	/* Not ASIDE_UNCHANGED: only this is wanted. One node is set aside at a time (ERR_EXISTS). */
+	/* Not ASIDE_UNCHANGED: only this is wanted. One node is set aside at a time
+	 * (ERR_EXISTS). */
 	enum { ASIDE_UNCHANGED, ASIDE_SET, ASIDE_UNDONE } aside;
 	/* Once: OK, ERR_NOT_FOUND (no such node, or it is removed already), ERR_EXISTS, ERR_BUSY,
 	 * ERR_TIMED_OUT (it may still be done), ERR_UNSUPPORTED (this node is alone), ERR_CLOSED;

@@ -353,6 +353,8 @@ static void look_for_idler(struct replica *r, const struct replica_input *in,
 
 	if (f.heard_ms == 0 || r->state != REPLICA_FOLLOWING || !replica_is_follower(r))
 		return;
+	if (f.is_starved) /* G13: its own requests to the coordinator may time out */
+		r->helpless_ms = r->now_ms;
 	if (f.names == r->adopted && leads_as_well_as_we(r)) {
 		r->idle_ms = r->withheld_ms = 0;
 		return;
@@ -396,8 +398,9 @@ static bool hears_too_few(const struct replica *r, const struct replica_input *i
 /* R5: itself as the leader, the remaining followers as followers. Who is silent, too, is left out
  * at once, if enough remain. A leader that yields or is helpless, and is heard, has everything: it
  * is a follower if they are too few without it, else it joins again. So does one that can't write:
- * as a follower it would acknowledge nothing, and nobody could even read. R20: without a
- * follower to compare its log with, an unverified replica keeps all members. */
+ * as a follower it would acknowledge nothing, and nobody could even read. A starved one stays a
+ * follower, because R24 decides whether it can be spared. R20: without a follower to compare its
+ * log with, an unverified replica keeps all members. */
 static struct configuration wanted_takeover(const struct replica *r, const struct replica_input *in,
 					    bool *ret_enough)
 {
@@ -419,7 +422,7 @@ static struct configuration wanted_takeover(const struct replica *r, const struc
 		*ret_enough = heard && !old.stuck && replica_is_enough(r, 2);
 		return all;
 	}
-	if (heard && !old.stuck && config_members(&less) < r->min_insync) {
+	if (heard && !old.stuck && (config_members(&less) < r->min_insync || old.is_starved)) {
 		less = config_with_follower(&less, r->config.leader);
 		all = config_with_follower(&all, r->config.leader);
 	} else if (heard && less.learner.v == 0) {

@@ -85,9 +85,11 @@ static bool is_near(const struct replica *r, const struct replica_peer *p)
 /* A learner that answers questions but receives no entries would only delay the commits. */
 static void make_provisional(struct replica *r, struct replica_peer *p)
 {
+	bool stalls = p->stalls && p->acked.v < r->log.last.v;
+
 	if (!p->provisional && may_grow(r))
 		p->provisional =
-			is_near(r, p) && (!p->stalls || mistake_active("stalled-learner-counts"));
+			is_near(r, p) && (!stalls || mistake_active("stalled-learner-counts"));
 }
 
 /* R7: it has everything: it becomes a follower. Until the swap is settled it stays provisional. */
@@ -134,7 +136,8 @@ void join_on_ack(struct replica *r, struct replica_peer *p, const struct replica
 		go_on_with(r, p, out);
 }
 
-/* A provisional learner that is lost or spared (R24) counts no more, unless its swap is open (R6). */
+/* A provisional learner that is lost or spared (R24) counts no more, unless its swap is open
+ * (R6). */
 void join_tick(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
 	notice_return(r, in);

@@ -105,7 +105,7 @@ static bool fails_again(struct link_verdict *v, uint64_t now_ms, bool are_settle
 
 	if (!are_settled || now_ms >= v->outage_ms + OUTAGES_APART_MILLISECONDS)
 		v->outages = 0;
-	v->is_in_outage = unanswered_ms(v, now_ms) >= HEARTBEAT_SILENT_MILLISECONDS;
+	v->is_in_outage = unanswered_ms(v, now_ms) >= LATE_MILLISECONDS;
 	if (v->is_in_outage)
 		v->outage_ms = now_ms;
 	if (!v->is_in_outage || was_in_outage || !are_settled)

@@ -1,6 +1,6 @@
-/* slow_health.h: which nodes are slow or aside (N12), and whether this node should turn clients away
- * (N13). The heartbeat thread runs the verdict of slow_verdict.h. Until FEATURE_BAD_LINKS applies,
- * no node is slow.
+/* slow_health.h: which nodes are slow or aside (N12), and whether this node should turn clients
+ * away (N13). The heartbeat thread runs the verdict of slow_verdict.h. Until FEATURE_BAD_LINKS
+ * applies, no node is slow.
  *
  * `node` may be this node. Thread: any; wait-free. */
 #ifndef REPLICATION_TRANSPORT_SLOW_HEALTH_H

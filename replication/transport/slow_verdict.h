@@ -16,9 +16,9 @@
 #include <stdint.h>
 
 enum {
-	SLOW_DELAY_MILLISECONDS = 100, /* a delay is excessive above this, */
-	SLOW_PEERS_FACTOR = 10,        /* and above so many times that of most peers */
-	SLOW_RECENT_MILLISECONDS = 30 * 1000,         /* a first verdict lasts this long, */
+	SLOW_DELAY_MILLISECONDS = 100,        /* a delay is excessive above this, */
+	SLOW_PEERS_FACTOR = 10,               /* and above so many times that of most peers */
+	SLOW_RECENT_MILLISECONDS = 30 * 1000, /* a first verdict lasts this long, */
 	SLOW_PROBATION_MILLISECONDS = 10 * 60 * 1000, /* and one that recurs this long */
 	SLOW_LACKING_MILLISECONDS = 30 * 1000,
 	SLOW_PENALTY = 10 * 1000, /* outweighs any number of bad links (G12) */
@@ -76,7 +76,7 @@ struct slow_verdict {
 		uint64_t since_ms;
 	} streaks[DELAY_KINDS];
 	uint64_t fault_ms, starved_ms; /* the last fault, and the last of that kind */
-	uint64_t hold_ms;  /* how long the verdict outlasts that; 0: there has been no verdict */
+	uint64_t hold_ms; /* how long the verdict outlasts that; 0: there has been no verdict */
 
 	uint64_t lacking_ms; /* since when it lacks partitions; 0: it does not */
 	bool has_complete_peer;

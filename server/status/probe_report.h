@@ -8,7 +8,8 @@
  *
  * `disk` is unknown, working, unwritable, failing or hanging. `unproven` has the peers that answer,
  * but for whose lanes no probe has a result. `why` is probe_trouble(), if `disk` or `blocked`
- * explains it. link_report.h describes `links`, and slow_report.h `slow`. All lists are bounded. Thread: any. */
+ * explains it. link_report.h describes `links`, and slow_report.h `slow`. All lists are bounded.
+ * Thread: any. */
 #ifndef SERVER_STATUS_PROBE_REPORT_H
 #define SERVER_STATUS_PROBE_REPORT_H
 

@@ -46,7 +46,8 @@ static json_t *verdict_json(node_id node, const struct slow_status *s)
 	} states[] = {
 		[SLOW_ON_PROBATION] = { "probation", "on probation: it has been slow repeatedly" },
 		[SLOW_DISK] = { "disk", "slow: its disk takes long to sync", "a sync takes" },
-		[SLOW_STARVED] = { "starved", "slow: it is starved of CPU time", "its threads wait" },
+		[SLOW_STARVED] = { "starved", "slow: it is starved of CPU time",
+				   "its threads wait" },
 	};
 
 	assert(s->state != SLOW_NOT && s->state < G_N_ELEMENTS(states));
@@ -93,10 +94,11 @@ void slow_report_metrics(const struct node *n, struct metrics *into)
 
 	for (const struct slow_node *s = nodes; s < nodes + count; s++) {
 		(void)g_snprintf(labels, sizeof(labels), "slow_node=\"%u\"", s->id.v);
-		gauge_set(metrics_gauge(into, "tidemark_slow_node_state", labels,
-					"The state of each `slow_node` that this node knows of: 0 "
-					"(only set aside by the operator), 1 (on probation), 2 (slow "
-					"disk) or 3 (starved). Other nodes have no series."),
-			  s->status.state);
+		gauge_set(
+			metrics_gauge(into, "tidemark_slow_node_state", labels,
+				      "The state of each `slow_node` that this node knows of: 0 "
+				      "(only set aside by the operator), 1 (on probation), 2 (slow "
+				      "disk) or 3 (starved). Other nodes have no series."),
+			s->status.state);
 	}
 }

@@ -25,6 +25,9 @@ def cut_cluster(nodes=3, **kw):
     try:
         yield c
         complaints = c.complaints()
+    except AssertionError:
+        print(c.status()["partitions"][:16], c.log_tails(100))
+        raise
     finally:
         c.end()
     assert not complaints, complaints[:10]

@@ -3,7 +3,6 @@
 With -s, each test prints its measurements."""
 import contextlib
 import itertools
-import os
 import shutil
 import statistics
 import subprocess
@@ -45,6 +44,11 @@ def serving(cluster, node):
     return cluster.admin(node).request("GET", "/serving")[0]
 
 
+def causes(problems):
+    """A node that is silent for seconds is not even a learner."""
+    return [problem for problem in problems if "under-replicated" not in problem]
+
+
 def store_seconds(cluster, account, node):
     """Returns the median time of a STORE."""
     c, times = cluster.connect(node, account, select="INBOX", timeout=LIMIT), []
@@ -62,12 +66,9 @@ def account_with_message(cluster, owner):
 
 
 def node_command(cluster, via, *words):
-    token = os.path.join(cluster.dir, "operator.token")
-    with open(token, "w") as f:
-        f.write(cluster.nodes[via]["token"])
     return subprocess.run([ROOT + "/ops/node", *map(str, words), "--admin",
-                           cluster.nodes[via]["admin"], "--token", token],
-                          capture_output=True, text=True, timeout=2 * LIMIT)
+                           cluster.nodes[via]["admin"]], capture_output=True, text=True,
+                          timeout=2 * LIMIT)
 
 
 @pytest.mark.parametrize("fault, problem, nodes, partitions", [
@@ -95,13 +96,12 @@ def test_the_others_continue_at_full_speed(make_cluster, fault, problem, nodes, 
             observed.wait_served()
             served = time.monotonic()
             after = store_seconds(cluster, account, 2)
-            wait_until(lambda: console_problems(cluster, 2) == [problem] or
-                       print(console_problems(cluster, 2)), LIMIT)
-            wait_until(lambda: problems_from_one_machine(cluster, 2) == [problem] or
-                       print(problems_from_one_machine(cluster, 2)), LIMIT)
+            wait_until(lambda: causes(console_problems(cluster, 2)) == [problem], LIMIT)
+            wait_until(lambda: causes(problems_from_one_machine(cluster, 2)) == [problem], LIMIT)
             wait_until(lambda: serving(cluster, 1) == (503 if problem == STARVED else 200), LIMIT)
             let_time_pass(max(0, began + DURATION - time.monotonic()), "the fault lasts")
-            leaders, versions = max(observed.leader_changes.values()), observed.most_configurations()
+            leaders = max(observed.leader_changes.values())
+            versions = observed.most_configurations()
             print("served after %.1f s; then rounds of at most %.1f s; a STORE takes %.1f ms "
                   "instead of %.1f; at most %d leaders and %d configurations" % (
                       served - began, observed.longest_round(served), after * 1000, before * 1000,
@@ -178,8 +178,9 @@ def test_a_slow_disk_under_the_leader_of_etcd(make_cluster, seconds):
             observed.wait_served()
             served = time.monotonic()
             let_time_pass(20, "the fault lasts")
-            print("served after %.1f s; then rounds of at most %.1f s; at most %d configurations" % (
-                served - began, observed.longest_round(served), observed.most_configurations()))
+            print("served after %.1f s; then rounds of at most %.1f s; at most %d configurations"
+                  % (served - began, observed.longest_round(served),
+                     observed.most_configurations()))
             assert served - began <= SERVED_SECONDS
             assert observed.most_configurations() <= CONFIGURATIONS_MAX
 

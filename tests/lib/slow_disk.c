@@ -26,8 +26,9 @@ static void delay_sync(void)
 	long us = read(fd, text, sizeof(text) - 1) > 0 ? strtol(text, NULL, 10) : 0;
 
 	(void)close(fd);
-	(void)nanosleep(&(struct timespec){ us / SECOND_MICROSECONDS, us % SECOND_MICROSECONDS * 1000 },
-			NULL);
+	(void)nanosleep(
+		&(struct timespec){ us / SECOND_MICROSECONDS, us % SECOND_MICROSECONDS * 1000 },
+		NULL);
 }
 
 int fdatasync(int fd)

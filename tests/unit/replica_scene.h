@@ -14,11 +14,13 @@ struct scene {
 	struct replica r;
 	struct replica_out out;
 	uint64_t now_ms;
-	bool full[6];  /* by node: what is said of its disk; */
-	bool scarce;   /* ... of all of them */
-	uint32_t lost; /* a node that was last heard long ago; 0: none */
-	bool idle;     /* who leads is heard, and says to lead nothing */
-	uint64_t boot; /* the incarnation of all other nodes */
+	bool full[6];            /* by node: what is said of its disk; */
+	bool scarce;             /* ... of all of them */
+	uint32_t lost;           /* a node that was last heard long ago; 0: none */
+	bool idle;               /* who leads is heard, and says to lead nothing */
+	uint32_t aside, leaving; /* nodes, or 0 */
+	uint64_t zones[6];       /* by node */
+	uint64_t boot;           /* the incarnation of all other nodes */
 };
 
 static inline void step(struct scene *s, struct replica_input in)
@@ -100,12 +102,16 @@ static inline void tick(struct scene *s, uint64_t after_ms)
 										  : s->now_ms,
 						.full = s->full[peers[i].v],
 						.scarce = s->scarce,
+						.is_aside = peers[i].v == s->aside,
+						.leaves = peers[i].v == s->leaving,
+						.zone = s->zones[peers[i].v],
 						.names = s->idle ? 0 : s->r.adopted,
 						.promise_ms = s->now_ms,
 						.promise_version = s->r.adopted };
 	step(s, (struct replica_input){ .kind = INPUT_TICK,
 					.peers = facts,
 					.peer_count = count,
+					.zone = s->zones[1],
 					.former_boot = { s->boot },
 					.full = s->full[1],
 					.scarce = s->scarce });
@@ -119,7 +125,8 @@ static inline void ack_up_to(struct scene *s, uint32_t from, uint64_t seq)
 				     .config = s->r.config,
 				     .verified = { seq } };
 
-	step(s, (struct replica_input){ .kind = INPUT_MESSAGE, .message = &m });
+	step(s, (struct replica_input){
+			.kind = INPUT_MESSAGE, .message = &m, .is_aside = from == s->aside });
 }
 
 static inline void ack(struct scene *s, uint32_t from)

@@ -61,11 +61,16 @@ static const struct {
 	unsigned count;
 	enum slow_state state;
 } disks[] = {
-	{ 500, { 1, 1, 1, 1 }, 4, SLOW_DISK },   { 4000, { 1, 1, 1, 1 }, 4, SLOW_DISK },
-	{ 100, { 1, 1, 1, 1 }, 4, SLOW_NOT },    { 101, { 1, 1, 1, 1 }, 4, SLOW_DISK },
-	{ 500, { 50, 50, 50, 50 }, 4, SLOW_NOT }, { 500, { 500, 1, 1, 1 }, 4, SLOW_DISK },
-	{ 500, { 500, 1, 500, 1 }, 4, SLOW_NOT }, { 500, { 500, 1 }, 2, SLOW_NOT },
-	{ 500, { 1 }, 1, SLOW_DISK },            { 500, { 0 }, 0, SLOW_NOT },
+	{ 500, { 1, 1, 1, 1 }, 4, SLOW_DISK },
+	{ 4000, { 1, 1, 1, 1 }, 4, SLOW_DISK },
+	{ 100, { 1, 1, 1, 1 }, 4, SLOW_NOT },
+	{ 101, { 1, 1, 1, 1 }, 4, SLOW_DISK },
+	{ 500, { 50, 50, 50, 50 }, 4, SLOW_NOT },
+	{ 500, { 500, 1, 1, 1 }, 4, SLOW_DISK },
+	{ 500, { 500, 1, 500, 1 }, 4, SLOW_NOT },
+	{ 500, { 500, 1 }, 2, SLOW_NOT },
+	{ 500, { 1 }, 1, SLOW_DISK },
+	{ 500, { 0 }, 0, SLOW_NOT },
 };
 
 START_TEST(a_disk_is_slow_above_100_ms_and_ten_times_most_peers)
@@ -155,7 +160,9 @@ static const struct {
 	bool steps_aside;
 } rivals[] = {
 	{ .peer = 2, .state = SLOW_DISK, .is_first = true },
-	{ .peer = 2, .state = SLOW_DISK, .steps_aside = true }, /* both at once, and its id is higher */
+	{ .peer = 2,
+	  .state = SLOW_DISK,
+	  .steps_aside = true }, /* both at once, and its id is higher */
 	{ .peer = 0, .state = SLOW_DISK },
 	{ .peer = 0, .state = SLOW_ON_PROBATION, .is_first = true, .steps_aside = true },
 	{ .peer = 2, .is_set_aside = true },

@@ -190,7 +190,8 @@ class Cluster:
     def etcd_seen(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):
             c = said.get("coordinator", {})
-            if c.get("health", "well") != "well":
+            is_explained = c.get("health") == "silent" and n in self.slow
+            if c.get("health", "well") != "well" and not is_explained:
                 yield "node %d: etcd is %s%s" % (
                     n, health_of_etcd(c), behind_colon(c.get("why"))), None, ""
 
@@ -272,7 +273,8 @@ class Cluster:
         for n, said in sorted(self.said.items()):
             for row in said.get("nodes", []):
                 if row["state"] != "removed" and row["here"] and not row.get("reached", True) \
-                        and not self.is_bad_link(n, row["id"]) and not {n, row["id"]} & {*self.slow}:
+                        and not self.is_bad_link(n, row["id"]) \
+                        and not {n, row["id"]} & {*self.slow}:
                     lost.setdefault((row["id"], row["address"]), []).append(str(n))
         for (node, address), by in lost.items():
             yield "node %d cannot be reached from node %s at %s" % \

@@ -175,7 +175,8 @@ static void check_state(const struct health *h, json_int_t id, const json_t *sum
 		   *why = admin_json_text(summary, "why");
 	double damaged = health_metric(summary, "tidemark_partitions_damaged", "", 0);
 
-	if (*health != '\0' && strcmp(health, "well") != 0)
+	if (*health != '\0' && strcmp(health, "well") != 0 &&
+	    !(strcmp(health, "silent") == 0 && health_is_slow(h, id)))
 		health_report(h, "etcd_seen", id, admin_json_number(etcd, "since"),
 			      json_sprintf("node %lld: etcd is %s", id,
 					   strcmp(health, "silent") == 0 ? "unreachable"

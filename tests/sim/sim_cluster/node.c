@@ -37,6 +37,7 @@ struct replica_input node_facts(struct world *w, struct sim_node *n,
 			.full = h->full,
 			.stuck = h->stuck,
 			.is_aside = verdicts_is_aside(w, n, peers[i]),
+			.is_starved = verdicts_is_starved(w, n, peers[i]),
 			.zone = w->nodes[peers[i].v].zone,
 			.yields = h->stuck ||
 				  (h->stopped_version != 0 && h->stopped_version == n->r.adopted),

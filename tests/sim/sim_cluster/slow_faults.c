@@ -7,7 +7,8 @@ enum {
 	BEGIN_SECONDS = 15,
 	SERVE_SECONDS = 20,
 	LOOK_MILLISECONDS = 100,
-	QUICK_MILLISECONDS = 250, /* most ops take less, and no op that waits for a slow node does */
+	QUICK_MILLISECONDS =
+		250, /* most ops take less, and no op that waits for a slow node does */
 	LOOKS_MIN = 300,
 };
 
@@ -84,8 +85,9 @@ void slow_fault_on_event(struct world *w)
 		return;
 	case SLOW_FAULT_FLAPS:
 		set_disk(w, n, n->disk.sync_time == 0);
-		world_event(w, EV_SLOW_FAULT,
-			    between(w, from_seconds(15), from_seconds(n->disk.sync_time ? 30 : 90)));
+		world_event(
+			w, EV_SLOW_FAULT,
+			between(w, from_seconds(15), from_seconds(n->disk.sync_time ? 30 : 90)));
 		return;
 	case SLOW_FAULT_AND_RESTARTS:
 		if (is_first)
@@ -94,7 +96,8 @@ void slow_fault_on_event(struct world *w)
 			restart_another(w);
 		world_event(w, EV_SLOW_FAULT, between(w, from_seconds(60), from_seconds(90)));
 		return;
-	case SLOW_FAULT_STARVED: /* It runs 5 % of the time. */
+	case SLOW_FAULT_STARVED: /* It runs 5 % of the time, which may be too little for etcd. */
+		n->etcd_cut_until = w->seed % 2 == 0 ? w->now + 2 * f->delay : 0;
 		n->paused_until = w->now + f->delay;
 		world_event(w, EV_SLOW_FAULT, f->delay * 100 / 95);
 		return;
@@ -102,7 +105,8 @@ void slow_fault_on_event(struct world *w)
 		uint64_t length = between(w, from_ms(200), from_seconds(15));
 
 		n->paused_until = w->now + length;
-		world_event(w, EV_SLOW_FAULT, length + between(w, from_seconds(5), from_seconds(20)));
+		world_event(w, EV_SLOW_FAULT,
+			    length + between(w, from_seconds(5), from_seconds(20)));
 		return;
 	}
 	}

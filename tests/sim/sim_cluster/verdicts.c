@@ -1,5 +1,6 @@
 /* verdicts.c: runs the real lane probes (N9) and the verdicts on links (N10) and on slowness (N12)
- * on a simulated node, as replication/transport/lane_health.c, link_health.c and slow_health.c do. */
+ * on a simulated node, as replication/transport/lane_health.c, link_health.c and slow_health.c
+ * do. */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/mistakes.h"
@@ -147,6 +148,14 @@ static bool is_set_aside(const struct world *w, node_id node)
 bool verdicts_is_aside(const struct world *w, const struct sim_node *n, node_id node)
 {
 	return !w->calm && (report_of(n, node)->is_aside || is_set_aside(w, node));
+}
+
+/* In lives with random faults, every other node that is set aside also counts as starved. */
+bool verdicts_is_starved(const struct world *w, const struct sim_node *n, node_id node)
+{
+	return !w->calm && n->slow.own.state == SLOW_NOT &&
+	       (report_of(n, node)->state == SLOW_STARVED ||
+		(is_set_aside(w, node) && node.v % 2 == 0));
 }
 
 unsigned verdicts_penalty(const struct world *w, const struct sim_node *n, node_id node)

@@ -484,6 +484,8 @@ void verdicts_on_beat(struct sim_node *n, const struct event *beat);
 void verdicts_on_answer(const struct world *w, struct sim_node *n, const struct event *answer);
 /* Returns the penalty of a node as n sees it (G12). */
 unsigned verdicts_penalty(const struct world *w, const struct sim_node *n, node_id node);
+/* Returns true if n takes the node for starved, and is not slow itself (G13). */
+bool verdicts_is_starved(const struct world *w, const struct sim_node *n, node_id node);
 /* Returns true if n takes the node to be aside (R24). */
 bool verdicts_is_aside(const struct world *w, const struct sim_node *n, node_id node);
 
