@@ -190,11 +190,11 @@ def test_the_operator_sets_a_node_aside(make_cluster):
     cluster = make_cluster(partitions=3)
     account = account_with_message(cluster, 1)
     done = node_command(cluster, 2, "set-aside", "--node", 1)
-    assert done.returncode == 0 and "Changes do not wait for it" in done.stdout + done.stderr, done
+    assert done.returncode == 0 and "warning" not in done.stderr, done
     s = cluster.wait_until(is_learner(1), what="a learner")
     assert s["healthy"] and "node 1 is set aside by the operator" in screen(cluster)
     for words, why in ((["set-aside", "--node", 2], "another node is set aside"),
-                       (["set-aside", "--node", 9], "no such node"),
+                       (["set-aside", "--node", 9], "there is no node 9"),
                        (["drain", "--node", 2], "node 1 is slow or set aside")):
         done = node_command(cluster, 2, *words)
         assert done.returncode != 0 and why in done.stderr, done
@@ -207,7 +207,10 @@ def test_the_operator_sets_a_node_aside(make_cluster):
     store_seconds(cluster, account, 1)
     assert [p["version"] for p in cluster.wait_healthy()["partitions"]] == versions
 
-    cluster.restart(2)  # Node 1 stands in meanwhile.
+    cluster.ops("stop", "--node", 2)
+    store_seconds(cluster, account, 3)
+    assert "changes still wait for node 1" in node_command(cluster, 1, "set-aside").stderr
+    cluster.start(2)
     cluster.wait_until(lambda s: is_learner(1)(s) and s["healthy"], what="a learner again")
     assert node_command(cluster, 1, "set-aside", "--undo").returncode == 0
     cluster.wait_until(lambda s: all(len(p["followers"]) == 2 for p in s["partitions"]))

@@ -20,7 +20,7 @@ def run(node: ApiNode, said: Said) -> int:
     say("node %d: handing over its partitions" % number)
     node.wait_until("stepped_aside:%d" % number, SECONDS)
     needed = node.why_not("not_awaited:%d" % number)
-    print_sentence("Node %d is set aside. %s" % (
-        number, "Some changes still wait for it: %s." % needed if needed else
-        "Changes do not wait for it."))
+    if needed:
+        say("warning: changes still wait for node %d: %s" % (number, needed))
+    print_sentence("Node %d is set aside." % number)
     return 0
