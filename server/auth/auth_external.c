@@ -106,10 +106,13 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 		break;
 	case USERS_NO: break;
 	}
-	if (sasl_takes_tokens(t->sasl))
+	if (sasl_takes_tokens(t->sasl)) {
 		attempt_refuse_token(t);
-	else
-		attempt_finish(t, AUTH_FAILED);
+		return;
+	}
+	if (t->refusal != NULL) /* a directory has not checked the password */
+		t->cause = t->blocked_here ? "blocked" : "network";
+	attempt_finish(t, AUTH_FAILED);
 }
 
 /* Without an answer or an entry, the status in the account's row applies. A master user's own
@@ -201,6 +204,7 @@ void attempt_ask(struct auth_attempt *t)
 		.service = t->peer.service,
 		.address = t->address,
 		.is_master = t->acts_for.bytes != 0,
+		.spares_directory = t->in_vain || t->refusal != NULL,
 		.secured = t->secured,
 		.login = login_share_key(t->auth, &t->peer, t->name.at),
 	};

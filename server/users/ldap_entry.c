@@ -53,6 +53,23 @@ bool ldap_entry_is_disabled(LDAP *handle, LDAPMessage *entry, int64_t now)
 	       entry_has_text(handle, entry, "pwdAccountLockedTime", PERMANENT_LOCK_TIME);
 }
 
+/* Without a policy, only entryCSN shows a new password. With one, each failed bind changes it. */
+char *ldap_entry_password_state(LDAP *handle, LDAPMessage *entry, const char *dn)
+{
+	static const char *const times[] = { "pwdLastSet", "pwdChangedTime", "krbLastPwdChange" };
+	g_autofree char *locked = ldap_entry_text(handle, entry, "pwdAccountLockedTime");
+	g_autofree char *failed = ldap_entry_text(handle, entry, "pwdFailureTime");
+	g_autofree char *changed = NULL;
+
+	if (locked != NULL)
+		return NULL;
+	for (size_t i = 0; changed == NULL && i < G_N_ELEMENTS(times); i++)
+		changed = ldap_entry_text(handle, entry, times[i]);
+	if (changed == NULL && failed == NULL)
+		changed = ldap_entry_text(handle, entry, "entryCSN");
+	return g_strconcat(dn, "\n", changed, NULL);
+}
+
 bool ldap_entry_quota(LDAP *handle, LDAPMessage *entry, const char *attribute, struct quota *ret)
 {
 	g_autofree char *text = ldap_entry_text(handle, entry, attribute);

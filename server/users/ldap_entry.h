@@ -12,11 +12,18 @@
 	"userAccountControl", "accountExpires", "nsAccountLock", "pwdAccountLockedTime", \
 		"shadowExpire"
 
+/* ... and these for ldap_entry_password_state(). */
+#define LDAP_PASSWORD_ATTRIBUTES \
+	"pwdLastSet", "pwdChangedTime", "krbLastPwdChange", "pwdFailureTime", "entryCSN"
+
 /* Returns the attribute's first value for g_free(), or NULL if it has none that is text. */
 char *ldap_entry_text(LDAP *handle, LDAPMessage *entry, const char *attribute);
 /* Returns whether the account is disabled or has expired. A lockout after wrong passwords does not
  * count, because anyone can cause it. `now` is in unix seconds. */
 bool ldap_entry_is_disabled(LDAP *handle, LDAPMessage *entry, int64_t now);
+/* Returns a text for g_free() that changes with the entry's password, if the directory shows that.
+ * Returns NULL while OpenLDAP has locked the entry, and so refuses the right password too. */
+char *ldap_entry_password_state(LDAP *handle, LDAPMessage *entry, const char *dn);
 /* Reads a size or a quota rule, as userdb_quota_parse() does. Returns false if it is invalid. */
 bool ldap_entry_quota(LDAP *handle, LDAPMessage *entry, const char *attribute, struct quota *ret);
 /* Returns the cn of each entry, with hyphens for spaces, for g_strfreev(). */

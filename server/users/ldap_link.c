@@ -1,5 +1,6 @@
 #include "server/users/ldap_link.h"
 
+#include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/resolve.h"
 
@@ -20,6 +21,7 @@
 
 enum {
 	RESOLVE_WAIT_MILLISECONDS = 2000,
+	ADDRESSES_MAX = 16, /* of one host */
 	/* The kernel gives up on a connection attempt or on unacknowledged data after this time,
 	 * such as after a firewall has forgotten an idle connection. */
 	UNREACHABLE_MILLISECONDS = 4000,
@@ -39,6 +41,7 @@ struct ldap_link {
 	LDAP *handle; /* NULL: closed */
 	const char *url;
 	bool is_bound_for_search;
+	unsigned address_turn; /* selects the address that is tried first */
 	char failure[400];
 };
 
@@ -125,19 +128,18 @@ static void replace_socket(struct ldap_link *l, int fd)
 	pthread_mutex_unlock(&l->lock);
 }
 
-static int connect_socket(struct ldap_link *l, const LDAPURLDesc *url)
+static int connect_to_address(struct ldap_link *l, const char *address, int port_number)
 {
 	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
 					.ai_socktype = SOCK_STREAM };
 	const int on = 1, unreachable_ms = UNREACHABLE_MILLISECONDS;
-	char address[RESOLVED_BYTES], port[16];
+	char port[16];
 	struct addrinfo *to = NULL;
 	int rc = LDAP_SUCCESS;
 
-	(void)snprintf(port, sizeof(port), "%d", url->lud_port);
-	if (!resolve_wait(url->lud_host, RESOLVE_WAIT_MILLISECONDS, address) ||
-	    getaddrinfo(address, port, &hints, &to) != 0)
-		return fail_to_connect(l, "the host name cannot be resolved");
+	(void)snprintf(port, sizeof(port), "%d", port_number);
+	if (getaddrinfo(address, port, &hints, &to) != 0)
+		return fail_to_connect(l, "the address is invalid");
 	replace_socket(l, socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
 	if (l->fd < 0 || setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0 ||
 	    setsockopt(l->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unreachable_ms,
@@ -145,6 +147,23 @@ static int connect_socket(struct ldap_link *l, const LDAPURLDesc *url)
 	    connect(l->fd, to->ai_addr, to->ai_addrlen) < 0)
 		rc = fail_to_connect(l, g_strerror(errno));
 	freeaddrinfo(to);
+	return rc;
+}
+
+/* The name of an Active Directory domain has the addresses of all its controllers. */
+static int connect_socket(struct ldap_link *l, const LDAPURLDesc *url)
+{
+	char addresses[ADDRESSES_MAX][RESOLVED_BYTES];
+	unsigned count =
+		resolve_all(url->lud_host, RESOLVE_WAIT_MILLISECONDS, addresses, ADDRESSES_MAX);
+	int rc = fail_to_connect(l, "the host name cannot be resolved");
+
+	for (unsigned i = 0; i < count && clock_boot_ms() < l->deadline_ms; i++) {
+		rc = connect_to_address(l, addresses[l->address_turn % count], url->lud_port);
+		if (rc == LDAP_SUCCESS)
+			break;
+		l->address_turn++;
+	}
 	return rc;
 }
 
@@ -251,6 +270,7 @@ void ldap_link_close(struct ldap_link *l)
 	if (l->handle != NULL) {
 		(void)shutdown(l->fd, SHUT_RD); /* so that nothing waits for the server */
 		(void)ldap_unbind_ext(l->handle, NULL, NULL);
+		l->address_turn++;
 	}
 	l->handle = NULL;
 	l->is_bound_for_search = false;
@@ -259,30 +279,68 @@ void ldap_link_close(struct ldap_link *l)
 
 /* ---- operations ---- */
 
-static int bind_simply(struct ldap_link *l, const char *step, const char *dn, struct span password)
+static int bind_for_search(struct ldap_link *l)
 {
-	struct berval secret = { password.bytes, (char *)(uintptr_t)password.at };
+	const char *dn = l->options->bind_dn, *password = dn == NULL ? "" : l->password;
+	struct berval secret = { strlen(password), (char *)(uintptr_t)password };
 
-	return record_result(l, step,
+	return record_result(l, "the bind as ldap.bind-dn failed",
 			     ldap_sasl_bind_s(ldap_link_handle(l), dn, LDAP_SASL_SIMPLE, &secret,
 					      NULL, NULL, NULL));
 }
 
-int ldap_link_bind(struct ldap_link *l, const char *dn, struct span password)
+static bool reports_expiry(LDAP *handle, LDAPControl **controls)
 {
+	LDAPControl *policy =
+		ldap_control_find(LDAP_CONTROL_PASSWORDPOLICYRESPONSE, controls, NULL);
+	LDAPPasswordPolicyError error = PP_noError;
+
+	return policy != NULL &&
+	       ldap_parse_passwordpolicy_control(handle, policy, NULL, NULL, &error) ==
+		       LDAP_SUCCESS &&
+	       error == PP_passwordExpired;
+}
+
+/* ldap_sasl_bind_s() would drop the controls of the response. */
+static int await_bind(LDAP *handle, int id, bool *ret_is_expired)
+{
+	LDAPMessage *response = NULL;
+	LDAPControl **controls = NULL;
+	int result = LDAP_OTHER;
+
+	if (ldap_result(handle, id, LDAP_MSG_ALL, NULL, &response) != LDAP_RES_BIND) {
+		(void)ldap_msgfree(response);
+		return LDAP_SERVER_DOWN;
+	}
+	int rc = ldap_parse_result(handle, response, &result, NULL, NULL, NULL, &controls, 1);
+
+	*ret_is_expired = rc == LDAP_SUCCESS && reports_expiry(handle, controls);
+	ldap_controls_free(controls);
+	return rc == LDAP_SUCCESS ? result : rc;
+}
+
+int ldap_link_bind(struct ldap_link *l, const char *dn, struct span password, bool *ret_is_expired)
+{
+	struct berval secret = { password.bytes, (char *)(uintptr_t)password.at };
+	char oid[] = LDAP_CONTROL_PASSWORDPOLICYREQUEST;
+	LDAPControl policy = { .ldctl_oid = oid };
+	int id = 0;
+
 	assert(dn[0] != '\0' && password.bytes > 0); /* such a bind succeeds: RFC 4513 5.1 */
 	l->is_bound_for_search = false;
-	return bind_simply(l, "the user's bind failed", dn, password);
+	int rc = ldap_sasl_bind(ldap_link_handle(l), dn, LDAP_SASL_SIMPLE, &secret,
+				(LDAPControl *[]){ &policy, NULL }, NULL, &id);
+
+	if (rc == LDAP_SUCCESS)
+		rc = await_bind(l->handle, id, ret_is_expired);
+	return record_result(l, "the user's bind failed", rc);
 }
 
 int ldap_link_search(struct ldap_link *l, const struct ldap_query *query, LDAPMessage **ret)
 {
-	const char *dn = l->options->bind_dn;
-
 	*ret = NULL;
 	if (!l->is_bound_for_search) {
-		int rc = bind_simply(l, "the bind as ldap.bind-dn failed", dn,
-				     span_str(dn == NULL ? "" : l->password));
+		int rc = bind_for_search(l);
 
 		if (rc != LDAP_SUCCESS)
 			return rc;

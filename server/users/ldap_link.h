@@ -22,7 +22,8 @@ struct ldap_link *ldap_link_new(const struct ldap_options *o, const char *passwo
 /* Accepts NULL, leaves NULL. */
 void ldap_link_free(struct ldap_link **l);
 
-/* Connects to one of o->servers, unless the link is already connected to it. */
+/* Connects to one of o->servers, unless the link is already connected to it. It tries each address
+ * of the host, and begins with the next one after a link was closed. */
 int ldap_link_open(struct ldap_link *l, const char *url);
 void ldap_link_close(struct ldap_link *l);
 
@@ -38,8 +39,9 @@ struct ldap_query {
 };
 /* Searches the subtree as o->bind_dn. *ret always needs ldap_msgfree(). */
 int ldap_link_search(struct ldap_link *l, const struct ldap_query *query, LDAPMessage **ret);
-/* Checks a user's password. Neither it nor the DN may be empty. */
-int ldap_link_bind(struct ldap_link *l, const char *dn, struct span password);
+/* Checks a user's password. Neither it nor the DN may be empty. *ret_is_expired is set if the
+ * server's password policy refuses a password that is right. */
+int ldap_link_bind(struct ldap_link *l, const char *dn, struct span password, bool *ret_is_expired);
 
 /* Returns the handle of the open link, for reading entries. */
 LDAP *ldap_link_handle(const struct ldap_link *l);

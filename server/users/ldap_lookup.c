@@ -2,6 +2,7 @@
 
 #include "server/users/ldap_entry.h"
 #include "server/users/ldap_filter.h"
+#include "storage/base/clock.h"
 #include "storage/base/idna.h"
 
 #include <assert.h>
@@ -16,6 +17,7 @@ enum { GROUP_ENTRIES_MAX = 1000 };
 struct entry_lookup {
 	struct ldap_link *link;
 	const struct ldap_options *options;
+	struct ldap_refusals *refusals;
 	const struct ask *question;
 	struct ldap_finding *finding;
 	LDAPMessage *entry;
@@ -61,33 +63,50 @@ static int explain_failed_bind(const struct entry_lookup *k)
 	return conclude_lookup(k, USERS_NO, NULL);
 }
 
-/* Only the correct password reveals that an account is disabled. */
-static int verify_by_bind(const struct entry_lookup *k)
-{
-	bool is_disabled = k->finding->is_disabled;
-	int rc = ldap_link_bind(k->link, k->dn, ask_secret(k->question));
-
-	if (rc == LDAP_SUCCESS)
-		return is_disabled ? conclude_lookup(k, USERS_BLOCKED, DISABLED_TEXT)
-				   : conclude_lookup(k, USERS_YES, NULL);
-	if (rc == LDAP_INVALID_CREDENTIALS || rc == LDAP_INAPPROPRIATE_AUTH ||
-	    rc == LDAP_CONSTRAINT_VIOLATION || (rc > 0 && is_disabled))
-		return explain_failed_bind(k);
-	return rc;
-}
-
-/* An unknown name costs a bind too, or the response time would reveal which names exist. */
-static int refuse_unknown_user(const struct entry_lookup *k)
+/* Refuses a password without a failed bind as the user, which the directory would count. It costs a
+ * bind all the same, or the response time would reveal which names exist. */
+static int refuse_by_decoy(const struct entry_lookup *k)
 {
 	if (k->question->about == USERS_PASSWORD) {
 		g_autofree char *dn =
 			g_strconcat("cn=tidemark-unknown-user,", k->options->base, NULL);
-		int rc = ldap_link_bind(k->link, dn, span_str("unknown"));
+		bool is_expired = false;
+		int rc = ldap_link_bind(k->link, dn, span_str("unknown"), &is_expired);
 
 		if (rc < 0)
 			return rc;
 	}
 	return conclude_lookup(k, USERS_NO, NULL);
+}
+
+/* Only the correct password reveals that an account is disabled. Any answer but "busy" and
+ * "unavailable" is final, because the next server may not know of a lockout yet. */
+static int verify_by_bind(const struct entry_lookup *k)
+{
+	g_autofree char *state =
+		ldap_entry_password_state(ldap_link_handle(k->link), k->entry, k->dn);
+	struct span password = ask_secret(k->question);
+	bool is_disabled = k->finding->is_disabled, is_expired = false;
+
+	if (k->question->spares_directory ||
+	    (state != NULL && ldap_refusals_has(k->refusals, state, password, clock_boot_ms())))
+		return refuse_by_decoy(k);
+	int rc = ldap_link_bind(k->link, k->dn, password, &is_expired);
+
+	if (rc == LDAP_SUCCESS)
+		return is_disabled ? conclude_lookup(k, USERS_BLOCKED, DISABLED_TEXT)
+				   : conclude_lookup(k, USERS_YES, NULL);
+	if (rc < 0 || rc == LDAP_BUSY || rc == LDAP_UNAVAILABLE)
+		return rc;
+	if (is_expired)
+		return conclude_lookup(k, USERS_EXPIRED, EXPIRED_TEXT);
+	(void)explain_failed_bind(k);
+	bool is_wrong = rc == LDAP_INVALID_CREDENTIALS && k->finding->said == USERS_NO &&
+			strstr(ldap_link_failure(k->link), ", data 775,") == NULL;
+
+	if (is_wrong && state != NULL)
+		ldap_refusals_add(k->refusals, state, password, clock_boot_ms());
+	return LDAP_SUCCESS;
 }
 
 /* ---- the quota and the groups ---- */
@@ -147,7 +166,7 @@ static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, boo
 	if (has_more || ldap_count_entries(handle, entries) > 1)
 		return refuse_flawed_entry(k, "several entries match ldap.filter");
 	if (k->entry == NULL)
-		return refuse_unknown_user(k);
+		return refuse_by_decoy(k);
 	k->dn = ldap_get_dn(handle, k->entry);
 	k->finding->name = ldap_entry_text(handle, k->entry, k->options->name_attribute);
 	if (k->dn == NULL || k->dn[0] == '\0' || k->finding->name == NULL)
@@ -170,8 +189,8 @@ static bool can_bind_with(struct span password)
 static int search_user(const struct entry_lookup *k, const char *name, LDAPMessage **ret)
 {
 	const struct ldap_options *o = k->options;
-	const char *const attributes[] = { LDAP_STATUS_ATTRIBUTES, "uid", o->name_attribute,
-					   o->quota_attribute, NULL };
+	const char *const attributes[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES, "uid",
+					   o->name_attribute,      o->quota_attribute,       NULL };
 	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
 
 	assert(filter != NULL);
@@ -193,10 +212,12 @@ static int search_either_spelling(const struct entry_lookup *k, LDAPMessage **re
 	return search_user(k, ascii, ret);
 }
 
-int ldap_lookup(struct ldap_link *link, const struct ldap_options *o, const struct ask *q,
-		struct ldap_finding *ret)
+int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
+		struct ldap_refusals *refusals, const struct ask *q, struct ldap_finding *ret)
 {
-	struct entry_lookup k = { .link = link, .options = o, .question = q, .finding = ret };
+	struct entry_lookup k = {
+		.link = link, .options = o, .refusals = refusals, .question = q, .finding = ret
+	};
 	LDAPMessage *entries = NULL;
 
 	assert(q->about != USERS_TOKEN);
@@ -207,7 +228,7 @@ int ldap_lookup(struct ldap_link *link, const struct ldap_options *o, const stru
 	if (rc == LDAP_SUCCESS || rc == LDAP_SIZELIMIT_EXCEEDED)
 		rc = answer_from_entries(&k, entries, rc == LDAP_SIZELIMIT_EXCEEDED);
 	else if (rc == LDAP_FILTER_ERROR) /* an empty part of the name, between two wildcards */
-		rc = refuse_unknown_user(&k);
+		rc = refuse_by_decoy(&k);
 	ldap_memfree(k.dn);
 	(void)ldap_msgfree(entries);
 	if (rc != LDAP_SUCCESS)

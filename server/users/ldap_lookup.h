@@ -8,6 +8,7 @@
 #define SERVER_USERS_LDAP_LOOKUP_H
 
 #include "server/users/ldap_link.h"
+#include "server/users/ldap_refusals.h"
 #include "server/users/users_private.h"
 
 struct ldap_finding {
@@ -22,9 +23,10 @@ struct ldap_finding {
 };
 
 /* Returns LDAP_SUCCESS if the server has answered, and otherwise the link's failure, after which
- * *ret is cleared. Reads only the fields of `q` that never change. */
-int ldap_lookup(struct ldap_link *link, const struct ldap_options *o, const struct ask *q,
-		struct ldap_finding *ret);
+ * *ret is cleared. LDAP_INVALID_CREDENTIALS refers to the service account. Reads only the fields of
+ * `q` that never change. */
+int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
+		struct ldap_refusals *refusals, const struct ask *q, struct ldap_finding *ret);
 /* Frees its strings, and resets it to USERS_UNAVAILABLE. */
 void ldap_finding_clear(struct ldap_finding *f);
 

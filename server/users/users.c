@@ -248,7 +248,9 @@ static void end_without(struct users *u, struct ask *q)
 
 	leave_line(u, q);
 	if (!q->unanswered) {
-		remember(u, q, USERS_NO);
+		if (!q->spares_directory ||
+		    u->ldap == NULL) /* otherwise the password may be right */
+			remember(u, q, USERS_NO);
 		end(u, q, USERS_NO);
 	} else if (c >= CACHED_OLD && (q->down || q->about == USERS_NAME)) {
 		end_cached(u, q, &cached);
@@ -510,6 +512,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->wants_quota = question->wants_quota;
 	q->skips_cache = question->skips_cache;
 	q->is_master = question->is_master;
+	q->spares_directory = question->spares_directory;
 	q->secured = question->secured;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);

@@ -85,14 +85,15 @@ struct users_answer {
 
 struct users_question {
 	enum users_about about;
-	const char *account; /* normalised; of a token it may be empty */
-	struct span secret;  /* the password, the token */
-	const char *service; /* a constant: "imap", "pop3", "sieve"; NULL for a name */
-	const char *address; /* of the client */
-	bool wants_quota;    /* only with USERS_NAME */
-	bool skips_cache;    /* the cache applies only if the server does not answer */
-	bool is_master;      /* only with USERS_ACCESS: the user wants to act for another */
-	int64_t secured;     /* as in AccountRow; a change voids the cached passwords */
+	const char *account;   /* normalised; of a token it may be empty */
+	struct span secret;    /* the password, the token */
+	const char *service;   /* a constant: "imap", "pop3", "sieve"; NULL for a name */
+	const char *address;   /* of the client */
+	bool wants_quota;      /* only with USERS_NAME */
+	bool skips_cache;      /* the cache applies only if the server does not answer */
+	bool is_master;        /* only with USERS_ACCESS: the user wants to act for another */
+	bool spares_directory; /* the login fails anyway, so LDAP refuses without the user's bind */
+	int64_t secured;       /* as in AccountRow; a change voids the cached passwords */
 
 	struct fair_key login; /* whose share it uses; {0}: the room reserved for deliveries */
 };

@@ -16,6 +16,7 @@
 #include "storage/base/thread.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -317,6 +318,24 @@ bool resolve_wait(const char *host, uint64_t milliseconds, char ret[static RESOL
 		memcpy(ret, e->address, sizeof(e->address));
 	(void)pthread_mutex_unlock(&book.lock);
 	return known;
+}
+
+unsigned resolve_all(const char *host, uint64_t milliseconds, char (*ret)[RESOLVED_BYTES],
+		     unsigned max)
+{
+	unsigned count = 1;
+
+	assert(max > 0);
+	if (is_address(host, ret[0]))
+		return 1;
+	if (!resolve_wait(host, milliseconds, ret[0]))
+		return 0;
+	(void)pthread_mutex_lock(&book.lock);
+	for (const struct addrinfo *a = entry_of(host)->answer; a != NULL && count < max;
+	     a = a->ai_next)
+		count += put_address(a, ret[count]) && strcmp(ret[count], ret[0]) != 0;
+	(void)pthread_mutex_unlock(&book.lock);
+	return count;
 }
 
 bool resolve_look(const char *host, char ret[static RESOLVED_BYTES])

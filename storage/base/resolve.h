@@ -21,6 +21,11 @@ bool resolve_look(const char *host, char ret[static RESOLVED_BYTES]);
 /* As above, but wait so long, at most, for what is found in this run. */
 bool resolve_wait(const char *host, uint64_t milliseconds, char ret[static RESOLVED_BYTES]);
 
+/* Waits like resolve_wait(), and lists up to `max` addresses of the last answer, that function's
+ * first. Returns how many. */
+unsigned resolve_all(const char *host, uint64_t milliseconds, char (*ret)[RESOLVED_BYTES],
+		     unsigned max);
+
 /* For a name that grants access. Starts a lookup, unless one has just ended. Never blocks. */
 void resolve_refresh(const char *host);
 /* Returns true if the last answer for `host` had this address. An answer expires after a minute

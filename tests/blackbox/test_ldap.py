@@ -140,7 +140,7 @@ def test_a_local_password_and_a_local_block_prevail(site: LdapSite, slapd: Slapd
     slapd.add_user("barred")
     site.server.admin.checked("POST", "/accounts", {"name": "barred@example.org", "password": None,
                                                     "blocked": "Unpaid"})
-    assert site.log_in("barred@example.org") == site.log_in("barred") == BLOCKED
+    assert [site.log_in("barred@example.org"), site.log_in("barred")] == [FAILED, BLOCKED]
 
 
 def test_the_quota_follows_the_entry(site: LdapSite, slapd: Slapd) -> None:

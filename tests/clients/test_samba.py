@@ -3,6 +3,7 @@
 Samba's paths are fixed, so it runs in a mount namespace with its unpacked packages over /usr. Its
 ports are fixed too, so it gets a loopback address of its own."""
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -12,7 +13,7 @@ from typing import Iterator
 import pytest
 
 from lib.mtas import contents, unpacked
-from lib.server import certificates, issue
+from lib.server import ROOT, certificates, issue
 from lib.slapd import BASE, LdapSite, accepts_connections
 from lib.waiting import wait_until
 
@@ -83,6 +84,10 @@ def samba() -> Iterator[Samba]:
             process.communicate()
 
 
+def filter_in_the_manual() -> str:
+    return str(re.findall(r" filter: (.*)", contents(ROOT + "/docs/accounts.md"))[0])
+
+
 def test_active_directory(samba: Samba) -> None:
     samba.add_user("tidemark")
     samba.add_user("joe")
@@ -90,8 +95,10 @@ def test_active_directory(samba: Samba) -> None:
     for group, member in (("Sales Team", "joe"), ("Staff", "Sales Team")):
         samba.tool("group", "add", group)
         samba.tool("group", "addmembers", group, member)
+    samba.tool("contact", "add", "Joe at home", "--mail-address=joe@example.org")
+    samba.tool("domain", "passwordsettings", "set", "--account-lockout-threshold=5")
     options = {"bind_dn": "tidemark@example.org", "base": BASE,
-               "filter": "(&(objectCategory=person)(|(mail=%u)(sAMAccountName=%u)))",
+               "filter": filter_in_the_manual(),
                "group-filter": "(member:1.2.840.113556.1.4.1941:=%D)"}
     joe = "joe@example.org"
     for scheme in ("ldap", "ldaps"):
@@ -104,6 +111,9 @@ def test_active_directory(samba: Samba) -> None:
                                    ("j*@example.org", PASSWORD), ("nobody", PASSWORD)):
                 assert site.log_in(name, password) == "AUTHENTICATIONFAILED"
             assert site.log_in("ann", PASSWORD) == "EXPIRED"
+            assert {site.log_in(joe, "an old password") for _ in range(8)} == {
+                "AUTHENTICATIONFAILED"}
+            assert site.log_in(joe, PASSWORD) == "OK"
             app = site.app_password(joe)
             assert site.log_in(joe, app) == "OK"
             if scheme == "ldap":

@@ -146,9 +146,10 @@ class LdapSite:
 
     def __init__(self, servers: list[str], users: Optional[dict[str, Any]] = None,
                  secret: str = "service", env: Optional[dict[str, str]] = None,
-                 **ldap: Any) -> None:
+                 program: Optional[str] = None, **ldap: Any) -> None:
         # LDAPTLS_REQCERT must have no effect.
         self.server = s = Server(env={"LDAPTLS_REQCERT": "never", **(env or {})})
+        s.program = program
         with open(s.path("ldap.secret"), "w") as f:
             f.write(secret + "\n")
         s.extra = "partitions: 4\nusers: %s\nldap: %s\n" % (
