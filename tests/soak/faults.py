@@ -28,6 +28,7 @@ FAMILIES = {
 }
 VETERAN = 1  # After the family "restart", this node keeps running, so that its growth shows.
 SERVES_LIMIT, WHOLE_LIMIT = 60.0, 180.0
+PROBATION_SECONDS = 11 * 60
 
 Period = collections.namedtuple("Period", "name since until")
 
@@ -37,6 +38,7 @@ class SoakFaults(faults.Faults):
         super().__init__(site.cluster, rng, say, longest)
         self.site, self.spared = site, {VETERAN}
         self.periods = []  # from each fault until the site was whole again
+        self.slowed = {}  # by node: when its last slowness ended
 
     def families(self):
         """Returns those of FAMILIES that this site can suffer."""
@@ -49,6 +51,8 @@ class SoakFaults(faults.Faults):
 
     def is_possible(self, name):
         count, layout = len(self.cluster.ids()), self.site.layout
+        if name in FAMILIES["slow"]:
+            return bool(self.not_slow_lately())
         if name == "add-node":
             return count < layout["most_nodes"] and max(self.cluster.nodes_ever) < LAST_NODE
         return name != "remove-node" or count > layout["nodes"]
@@ -112,14 +116,20 @@ class SoakFaults(faults.Faults):
 
     # ---- one slow node
 
+    def not_slow_lately(self):
+        """A node that is slow again would stay aside for ten minutes, and hold up all drains."""
+        return [node for node in self.cluster.ids()
+                if time.monotonic() > self.slowed.get(node, -PROBATION_SECONDS) + PROBATION_SECONDS]
+
     def slow_node(self, how, fault, seconds):
         """Lasts long enough for a verdict, unless the run limits its faults."""
-        node = self.a_node()
+        node = self.rng.choice(self.not_slow_lately())
         self.say("node %d %s %g s" % (node, how, seconds))
         self.excuse(node, errors=False)
         self.cluster.status()
         with fault(self.cluster.nodes[node]["pid"], seconds):
             self.a_while(10, 25)
+        self.slowed[node] = time.monotonic()
 
     def slow_disk(self):
         self.slow_node("syncs in", slowness.slow_disk, self.rng.choice([0.2, 0.5]))
