@@ -150,12 +150,19 @@ void bulk_leave(struct bulk *b, struct bulk_reader *r);
 /* All p->bytes of it. ERR_CORRUPT: it is not what was written, or its file is gone; ERR_IO;
  * ERR_NO_MEMORY: too many files are open. */
 int bulk_read(struct bulk *b, const struct bulk_place *p, void *to);
+/* Works like bulk_read(), but may stop anywhere after the first `wanted` bytes. It still verifies
+ * all that is stored. *ret_bytes is what it has written. */
+int bulk_read_prefix(struct bulk *b, const struct bulk_place *p, size_t wanted, void *to,
+		     size_t *ret_bytes);
 /* Works like bulk_read() in a compressed file, but replaces *ret with the record. */
 int bulk_read_record(struct bulk *b, struct span key, const struct bulk_place *p, struct buf *ret);
 /* Works like bulk_read() without a checksum. Zeros follow the end of the file. */
 int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t bytes);
-/* Works like bulk_read(), but bypasses the page cache, and returns no data. */
+/* Works like bulk_read(), but bypasses all caches, and returns no data. */
 int bulk_verify(struct bulk *b, const struct bulk_place *p);
+/* Works like bulk_verify() without decompressing. That finds all damage on the disk, but nothing
+ * may be deleted or called repaired because of it. */
+int bulk_verify_stored(struct bulk *b, const struct bulk_place *p);
 /* Returns true if the file existed and reached to the end of the place when it was last listed. */
 bool bulk_holds(struct bulk *b, const struct bulk_place *p);
 /* Overwrites a damaged chunk with a copy that has its checksum, and syncs it. Returns

@@ -3,6 +3,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
 #include "storage/bodies/chunk_record.h"
@@ -285,6 +286,11 @@ int bulk_mover_add(struct bulk_mover *m, struct span key, struct span chunk,
 	uint64_t sum = from->kind == ORIGIN_PLACE ? from->place.sum : bulk_sum(chunk);
 
 	chunk_record_encode(key, chunk, sum, &m->record);
+	if (!chunk_record_yields(buf_span(&m->record), chunk)) { /* BM4 */
+		log_error("a message was compressed incorrectly, and keeps its original",
+			  LOG_STR("hint", "test this machine's memory"));
+		return ERR_IO;
+	}
 	return append(m, key, buf_span(&m->record), from);
 }
 

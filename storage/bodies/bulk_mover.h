@@ -8,6 +8,7 @@
  *        happens between that check and the change.
  *   BM3  a copy of the data directory has either all places of a file or not the file, unless a
  *        write has failed. A backup verifies each file only once, by its places.
+ *   BM4  a new record is decoded before it is written, because a routine scrub decodes none.
  *
  * Thread: any that may block; one at a time for each mover. */
 #ifndef STORAGE_BODIES_BULK_MOVER_H

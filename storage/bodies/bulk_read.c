@@ -49,7 +49,8 @@ bool bulk_has_reader_before(struct bulk *b, uint64_t since)
 	return has;
 }
 
-int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t bytes)
+/* Returns a descriptor, which the caller closes, or an error. */
+static int open_for_reading(const struct bulk *b, uint32_t file)
 {
 	char path[PATH_MAX];
 	int rc = FAULT_POINT("bulk.read");
@@ -60,13 +61,29 @@ int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t
 		return ERR_CORRUPT;
 	int fd = open(bulk_path(path, b->dir, file), O_RDONLY | O_CLOEXEC);
 
-	if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+	if (fd >= 0)
+		return fd;
+	if (errno == EMFILE || errno == ENFILE || errno == ENOMEM)
 		return ERR_NO_MEMORY;
+	return errno == ENOENT ? ERR_CORRUPT : ERR_IO;
+}
+
+int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t bytes)
+{
+	int fd = open_for_reading(b, file);
+
 	if (fd < 0)
-		return errno == ENOENT ? ERR_CORRUPT : ERR_IO;
-	rc = file_read(fd, at, to, bytes);
+		return fd;
+	int rc = file_read(fd, at, to, bytes);
+
 	close(fd);
 	return rc;
+}
+
+static bool is_record_of(const struct bulk_place *p, struct span record, struct chunk_header *ret)
+{
+	return chunk_record_verify(record, ret) && ret->chunk_bytes == p->bytes &&
+	       ret->chunk_sum == p->sum;
 }
 
 static int read_record(struct bulk *b, const struct bulk_place *p, struct buf *ret,
@@ -80,11 +97,7 @@ static int read_record(struct bulk *b, const struct bulk_place *p, struct buf *r
 	if (rc < 0)
 		return rc;
 	ret->bytes = p->record_bytes;
-	return chunk_record_verify(buf_span(ret), ret_header) &&
-			       ret_header->chunk_bytes == p->bytes &&
-			       ret_header->chunk_sum == p->sum
-		       ? OK
-		       : ERR_CORRUPT;
+	return is_record_of(p, buf_span(ret), ret_header) ? OK : ERR_CORRUPT;
 }
 
 int bulk_read_record(struct bulk *b, struct span key, const struct bulk_place *p, struct buf *ret)
@@ -96,55 +109,117 @@ int bulk_read_record(struct bulk *b, struct span key, const struct bulk_place *p
 }
 
 /* The record of a cached chunk is still read and verified, so that the cache hides no damage. */
-static int read_compressed(struct bulk *b, const struct bulk_place *p, void *to)
+static int read_compressed(struct bulk *b, const struct bulk_place *p, size_t wanted, void *to,
+			   size_t *ret_bytes)
 {
 	struct buf record = { 0 };
 	struct chunk_header header;
+	size_t bytes = p->bytes;
 	int rc = read_record(b, p, &record, &header);
 
 	if (rc == OK && !chunk_cache_get(b->decompressed, p, to)) {
-		if (chunk_record_decode(buf_span(&record), &header, to))
+		bool may_suffice = wanted < p->bytes && wanted <= CHUNK_RECORD_PREFIX_MAX_BYTES;
+
+		bytes = may_suffice ? chunk_record_decode_prefix(buf_span(&record), &header, to)
+				    : 0;
+		if (bytes == 0 || bytes < wanted) {
+			bytes = p->bytes;
+			rc = chunk_record_decode(buf_span(&record), &header, to) ? OK : ERR_CORRUPT;
+		}
+		if (rc == OK && bytes == p->bytes) /* a prefix is never cached */
 			chunk_cache_put(b->decompressed, p, to);
-		else
-			rc = ERR_CORRUPT;
 	}
 	buf_free(&record);
+	if (rc == OK)
+		*ret_bytes = bytes;
+	return rc;
+}
+
+int bulk_read_prefix(struct bulk *b, const struct bulk_place *p, size_t wanted, void *to,
+		     size_t *ret_bytes)
+{
+	if (bulk_is_compressed(p->file))
+		return read_compressed(b, p, wanted < p->bytes ? wanted : p->bytes, to, ret_bytes);
+	int rc = bulk_read_bytes(b, p->file, p->at, to, p->bytes);
+
+	if (rc == OK && bulk_sum(span_of(to, p->bytes)) != p->sum)
+		rc = ERR_CORRUPT;
+	if (rc == OK)
+		*ret_bytes = p->bytes;
 	return rc;
 }
 
 int bulk_read(struct bulk *b, const struct bulk_place *p, void *to)
 {
-	if (bulk_is_compressed(p->file))
-		return read_compressed(b, p, to);
-	int rc = bulk_read_bytes(b, p->file, p->at, to, p->bytes);
+	size_t bytes = 0;
+	int rc = bulk_read_prefix(b, p, p->bytes, to, &bytes);
 
-	return rc == OK && bulk_sum(span_of(to, p->bytes)) != p->sum ? ERR_CORRUPT : rc;
+	assert(rc < 0 || bytes == p->bytes);
+	return rc;
 }
 
-/* The kernel drops only whole pages. */
-static void evict_chunk(const struct bulk *b, const struct bulk_place *p)
+/* ---- verifying what is on the disk ---- */
+
+/* Reads the pages that hold `bytes` from the page at `from` on, and leaves none of them in the page
+ * cache, where one may be damaged too. A direct read takes far less CPU time. If it fails or the
+ * file system has none, an ordinary read decides. */
+static int read_from_disk(int fd, uint64_t from, void *pages, size_t bytes)
 {
-	char path[PATH_MAX];
-	uint64_t from = p->at - p->at % DIRECT_PAGE_BYTES, end = bulk_place_end(p);
-	int fd = open(bulk_path(path, b->dir, p->file), O_RDONLY | O_CLOEXEC);
+	size_t page_bytes = bytes + direct_gap(bytes);
+
+	(void)posix_fadvise(fd, (off_t)from, (off_t)page_bytes, POSIX_FADV_DONTNEED);
+	if (fcntl(fd, F_SETFL, O_DIRECT) == 0 &&
+	    pread(fd, pages, page_bytes, (off_t)from) >= (ssize_t)bytes)
+		return OK;
+	(void)fcntl(fd, F_SETFL, 0);
+	int rc = file_read(fd, from, pages, bytes);
+
+	(void)posix_fadvise(fd, (off_t)from, (off_t)page_bytes, POSIX_FADV_DONTNEED);
+	return rc;
+}
+
+static bool is_intact(const struct bulk_place *p, struct span stored, bool decodes)
+{
+	struct chunk_header header;
+
+	if (!bulk_is_compressed(p->file))
+		return bulk_sum(stored) == p->sum;
+	if (!is_record_of(p, stored, &header))
+		return false;
+	if (!decodes)
+		return true;
+	void *chunk = mem_alloc(p->bytes);
+	bool is_decoded = chunk_record_decode(stored, &header, chunk);
+
+	free(chunk);
+	return is_decoded;
+}
+
+static int verify_place(struct bulk *b, const struct bulk_place *p, bool decodes)
+{
+	size_t before = p->at % DIRECT_PAGE_BYTES, bytes = before + bulk_place_extent(p);
+	int fd = open_for_reading(b, p->file);
 
 	if (fd < 0)
-		return;
-	(void)posix_fadvise(fd, (off_t)from, (off_t)(end + direct_gap(end) - from),
-			    POSIX_FADV_DONTNEED);
+		return fd;
+	char *pages = mem_aligned(DIRECT_PAGE_BYTES, bytes + direct_gap(bytes));
+	int rc = read_from_disk(fd, p->at - before, pages, bytes);
+
 	close(fd);
+	if (rc == OK && !is_intact(p, span_of(pages + before, bulk_place_extent(p)), decodes))
+		rc = ERR_CORRUPT;
+	free(pages);
+	return rc;
 }
 
 int bulk_verify(struct bulk *b, const struct bulk_place *p)
 {
-	void *chunk = mem_alloc(p->bytes);
+	return verify_place(b, p, true);
+}
 
-	evict_chunk(b, p);
-	int rc = bulk_read(b, p, chunk);
-
-	evict_chunk(b, p);
-	free(chunk);
-	return rc;
+int bulk_verify_stored(struct bulk *b, const struct bulk_place *p)
+{
+	return verify_place(b, p, false);
 }
 
 bool bulk_holds(struct bulk *b, const struct bulk_place *p)

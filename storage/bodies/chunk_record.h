@@ -11,6 +11,9 @@
  * The first checksum and the fixed values cover every bit, so zstd never gets damaged input. The
  * second checksum is the same on all replicas, however they store the chunk.
  *
+ * In the first chunk of a message, the first zstd block ends after the message's header, so that
+ * this can be read without decompressing the rest. Readers do not rely on that.
+ *
  * Thread: any. */
 #ifndef STORAGE_BODIES_CHUNK_RECORD_H
 #define STORAGE_BODIES_CHUNK_RECORD_H
@@ -22,6 +25,7 @@ enum {
 	CHUNK_RECORD_FIXED_BYTES = 32, /* precede the key */
 	CHUNK_RECORD_KEY_MAX_BYTES = 64,
 	CHUNK_RECORD_MAX_BYTES = LOG_ENTRY_MAX_BYTES + 4096,
+	CHUNK_RECORD_PREFIX_MAX_BYTES = 32 * 1024, /* a longer header gets no block of its own */
 };
 
 struct chunk_header {
@@ -40,5 +44,10 @@ bool chunk_record_verify(struct span record, struct chunk_header *ret);
 /* Writes the chunk of a verified record to `to`, which has space for header->chunk_bytes. Returns
  * false if the result has the wrong length or checksum. */
 bool chunk_record_decode(struct span record, const struct chunk_header *header, void *to);
+/* Works like chunk_record_decode(), but may stop at the end of the first block. Returns the number
+ * of bytes that it has written, or 0 if it has failed. No second checksum covers a mere prefix. */
+size_t chunk_record_decode_prefix(struct span record, const struct chunk_header *header, void *to);
+/* Returns true if a record is intact and decodes to this chunk. */
+bool chunk_record_yields(struct span record, struct span chunk);
 
 #endif

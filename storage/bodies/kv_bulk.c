@@ -45,15 +45,15 @@ static void snapshot_release(struct kv *kv, struct kv_snapshot *snapshot)
 
 /* ---- bodies ---- */
 
-static int bytes_read(struct kv_bulk *k, struct span key, const struct bulk_place *p,
+/* `wanted` is as for bulk_read_prefix(), or 0 for the whole chunk. */
+static int bytes_read(struct kv_bulk *k, struct span key, const struct bulk_place *p, size_t wanted,
 		      struct buf *ret)
 {
 	buf_reset(ret);
 	buf_reserve(ret, p->bytes);
-	int rc = bulk_read(k->bulk, p, ret->at);
-	if (rc == OK)
-		ret->bytes = p->bytes;
-	else if (rc != ERR_NO_MEMORY && !bulk_place_is_lost(p))
+	int rc = bulk_read_prefix(k->bulk, p, wanted > 0 ? wanted : p->bytes, ret->at, &ret->bytes);
+
+	if (rc < 0 && rc != ERR_NO_MEMORY && !bulk_place_is_lost(p))
 		k->kv.unreadable = true;
 	if (rc < 0 && rc != ERR_NO_MEMORY && k->on_damage != NULL)
 		k->on_damage(k->damage_data, key);
@@ -64,6 +64,7 @@ struct asked {
 	const struct kv_snapshot *snapshot; /* NULL: the newest */
 	enum kv_tier tier;
 	struct span key;
+	size_t wanted; /* of a chunk in bulk/, at least; 0: all */
 };
 
 static int state_get(struct kv_bulk *k, const struct asked *a, enum kv_family f, struct buf *ret)
@@ -81,7 +82,7 @@ static int place_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 		return rc;
 	if (!bulk_place_get(buf_span(ret), &p))
 		return ERR_CORRUPT;
-	return a->tier == KV_MEMORY ? ERR_WOULD_WAIT : bytes_read(k, a->key, &p, ret);
+	return a->tier == KV_MEMORY ? ERR_WOULD_WAIT : bytes_read(k, a->key, &p, a->wanted, ret);
 }
 
 /* Between the looks it may have been moved from KV_PLACES to KV_BODY: hence the third. A place
@@ -131,7 +132,7 @@ static int look_up(struct kv_bulk *k, const struct asked *a, lookup_fn fn, struc
 	rc = snapshot_take(&k->kv, &s);
 	if (rc < 0)
 		return rc;
-	rc = fn(k, &(struct asked){ state_snapshot(s), KV_ALL, a->key }, ret);
+	rc = fn(k, &(struct asked){ state_snapshot(s), KV_ALL, a->key, a->wanted }, ret);
 	snapshot_release(&k->kv, s);
 	return rc;
 }
@@ -159,6 +160,13 @@ static int get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span
 	return f == KV_BODY ? body_get(k, &a, ret) : noted(k, state_get(k, &a, f, ret));
 }
 
+static int get_prefix(struct kv *kv, enum kv_tier t, struct span key, size_t wanted,
+		      struct buf *ret)
+{
+	return body_get(bulk_of(kv), &(struct asked){ .tier = t, .key = key, .wanted = wanted },
+			ret);
+}
+
 static int has_row(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key)
 {
 	struct kv_bulk *k = bulk_of(kv);
@@ -173,7 +181,7 @@ static int has_row(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 /* The log still refers to the place, so its file exists (BU2). */
 static int get_place(struct kv *kv, struct span key, const struct bulk_place *p, struct buf *ret)
 {
-	return bytes_read(bulk_of(kv), key, p, ret);
+	return bytes_read(bulk_of(kv), key, p, 0, ret);
 }
 
 /* Up to 64 bodies; which of them were in state/ itself. */
@@ -313,7 +321,7 @@ static int places_before(struct merge *m, const struct span *key)
 
 		if (order < 0 && m->place_fn != NULL)
 			m->answer = m->place_fn(m->data, mine, place);
-		else if (order < 0 && (rc = bytes_read(m->k, mine, place, &m->value)) == OK)
+		else if (order < 0 && (rc = bytes_read(m->k, mine, place, 0, &m->value)) == OK)
 			m->answer = m->fn(m->data, mine, buf_span(&m->value));
 		m->next++;
 	}
@@ -674,6 +682,7 @@ static const struct kv_ops ops = {
 	.get = get,
 	.get_tier = get_tier,
 	.has = has_row,
+	.get_prefix = get_prefix,
 	.get_place = get_place,
 	.get_many = get_many,
 	.iterate = iterate,

@@ -84,6 +84,15 @@ int kv_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span key
 	return rc < 0 ? rc : kv->ops->get_tier(kv, t, f, key, ret);
 }
 
+int kv_get_prefix(struct kv *kv, enum kv_tier t, struct span key, size_t wanted, struct buf *ret)
+{
+	if (kv->ops->get_prefix == NULL)
+		return kv_get_tier(kv, t, KV_BODY, key, ret);
+	int rc = read_fault(kv);
+
+	return rc < 0 ? rc : kv->ops->get_prefix(kv, t, key, wanted, ret);
+}
+
 int kv_get_many(struct kv *kv, enum kv_tier t, enum kv_family f, const struct span *keys,
 		size_t count, kv_found_fn fn, void *data)
 {

@@ -99,6 +99,8 @@ struct kv_ops {
 	bool (*figure)(struct kv *kv, const char *name, uint64_t *ret);
 	/* NULL: never needed. */
 	int (*has)(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key);
+	int (*get_prefix)(struct kv *kv, enum kv_tier t, struct span key, size_t wanted,
+			  struct buf *ret);
 	int (*get_place)(struct kv *kv, struct span key, const struct bulk_place *p,
 			 struct buf *ret);
 	void (*rest)(struct kv *kv, bool rests);
@@ -135,6 +137,8 @@ void kv_release(struct kv *kv, struct kv_snapshot **s); /* accepts NULL, leaves 
 int kv_get(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key,
 	   struct buf *ret);
 int kv_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span key, struct buf *ret);
+/* Works like kv_get_tier() in KV_BODY, but the value may end anywhere after `wanted` bytes. */
+int kv_get_prefix(struct kv *kv, enum kv_tier t, struct span key, size_t wanted, struct buf *ret);
 /* Returns 1 if the row exists, or 0. Reads nothing from bulk/. `s` NULL: the newest state. */
 int kv_has(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key);
 /* Reads the value that kv_batch_put_place() would give the row `key`. */

@@ -175,7 +175,10 @@ static int chunk_read(struct store *s, partition_id p, guid g, bool shape, uint3
 	if (s->young != NULL && young_chunk(s->young, p, g, shape, n, offset, length, out))
 		return OK;
 	struct span key = key_body(&k, store_pgen(s, p), g, shape, n);
-	int rc = kv_get_tier(s->state, s->tier, KV_BODY, key, &b);
+	/* Only the first chunk of a body has a prefix that is cheaper than the whole. */
+	int rc = n == 0 && !shape && length > 0
+			 ? kv_get_prefix(s->state, s->tier, key, offset + length, &b)
+			 : kv_get_tier(s->state, s->tier, KV_BODY, key, &b);
 
 	if (may_fall_back(s, rc)) {
 		int fetched = s->fallback(s->fallback_data, key, &b);

@@ -4,6 +4,7 @@
 
 #include "storage/bodies/bulk.h"
 #include "storage/bodies/chunk_record.h"
+#include "storage/kv/keys.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -18,8 +19,11 @@ static bool yields_chunk(struct span record, struct span chunk)
 	if (!chunk_record_verify(record, &header))
 		return false;
 	char *decoded = g_malloc(MAX(header.chunk_bytes, 1));
+	size_t prefix_bytes = chunk_record_decode_prefix(record, &header, decoded);
+	uint64_t prefix_sum = bulk_sum(span_of(decoded, prefix_bytes));
 	bool is_decoded = chunk_record_decode(record, &header, decoded);
 
+	assert(!is_decoded || prefix_sum == bulk_sum(span_of(decoded, prefix_bytes)));
 	assert(!is_decoded || header.chunk_sum != bulk_sum(chunk) ||
 	       span_eq(span_of(decoded, header.chunk_bytes), chunk));
 	g_free(decoded);
@@ -30,8 +34,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
 	struct span chunk = span_of(data, bytes), changes = take_input_line(&chunk);
 	struct buf intact = { 0 };
+	struct key k;
 
-	chunk_record_encode(span_str("key"), chunk, bulk_sum(chunk), &intact);
+	chunk_record_encode(key_body(&k, (struct pgen){ { 0 }, 1 }, (guid){ { 1 } }, false, 0),
+			    chunk, bulk_sum(chunk), &intact);
 	/* The copy has no spare bytes, so ASan detects a read beyond its end. */
 	uint8_t *copy = g_memdup2(intact.at, intact.bytes);
 	struct span changed = span_of(copy, intact.bytes);
