@@ -236,7 +236,7 @@ room(storage/indexer USES storage/kv storage/state storage/index storage/mail st
 	storage/objects storage/read)
 room(storage/datadir USES storage/kv storage/bodies storage/log storage/state storage/indexer
 	storage/objects storage/cold)
-room(storage/check USES storage/kv storage/state storage/datadir)
+room(storage/check USES storage/kv storage/bodies storage/state storage/datadir)
 room(storage/scrub USES storage/kv storage/bodies storage/log storage/state storage/index
 	storage/indexer storage/datadir)
 room(storage/backup USES storage/kv storage/bodies storage/log storage/state storage/datadir
@@ -320,7 +320,7 @@ room(server/admin/reports USES server/admin server/http server/front server/dial
 	storage/change server/sending)
 include(server/admin/reports/health_advice.cmake)
 room(server/standby USES server/admin server/config server/directory server/front
-	replication/partition replication/standby storage/scrub storage/change)
+	replication/partition replication/standby storage/log storage/scrub storage/change)
 room(server/admin/routes USES server/standby replication/standby
 	server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax

@@ -166,7 +166,8 @@ struct config {
 
 	struct {
 		uint64_t period_ms; /* 0: only on request */
-		uint64_t bytes_per_second, cpu_percent;
+		uint64_t bytes_per_second;
+		uint64_t cpu_percent; /* 0: auto */
 	} scrub;
 
 	struct { /* storage/objects/cold_settings.h */

@@ -35,8 +35,9 @@ static const struct option rows[] = {
 	  .doc = "Maximum number of bytes per second that the background verification reads. It "
 		 "reads more slowly if that is enough for scrub.period." },
 	{ "scrub.cpu-percent", OPTION_NUMBER, AT(scrub.cpu_percent), .min = 1, .max = 100,
-	  .preset = "5", .reloadable = true,
-	  .doc = "Maximum share of one core that the background verification uses." },
+	  .zero_word = "auto", .preset = "5", .reloadable = true,
+	  .doc = "Maximum share of one core that the background verification uses. With auto, it "
+		 "uses the share that scrub.period needs." },
 	{ "cold.stores", OPTION_STORES, AT(cold.stores), .reloadable = true,
 	  .example = "{main: {url: \"https://s3.example.org/mail\", credentials: "
 		     "/etc/tidemark/main.s3}}",

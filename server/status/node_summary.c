@@ -59,6 +59,7 @@ static const struct summed_metric {
 	{ "tidemark_push_enabled", NULL },
 	{ "tidemark_replica_lag_max_entries", NULL },
 	{ "tidemark_scrub_affected_messages", NULL },
+	{ "tidemark_scrub_behind", NULL },
 	{ "tidemark_scrub_damaged", NULL },
 	{ "tidemark_scrub_due_time_seconds", NULL },
 	{ "tidemark_state_bytes", NULL },

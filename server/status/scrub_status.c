@@ -64,6 +64,7 @@ SCRUB_VALUE(damaged, damaged)
 SCRUB_VALUE(affected, affected_messages)
 SCRUB_VALUE(finished, finished)
 SCRUB_VALUE(due, due)
+SCRUB_VALUE(behind, is_behind)
 
 void scrub_metrics_register(struct metrics *m, struct node *n)
 {
@@ -93,6 +94,9 @@ void scrub_metrics_register(struct metrics *m, struct node *n)
 		  "Time by which the next verification should end, in seconds since 1970; 0 if "
 		  "scrub.period is 0.",
 		  scrub_due },
+		{ METRIC_GAUGE, "tidemark_scrub_behind",
+		  "1 if the verification in progress is too slow to end within scrub.period.",
+		  scrub_behind },
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)

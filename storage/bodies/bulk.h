@@ -160,9 +160,13 @@ int bulk_read_record(struct bulk *b, struct span key, const struct bulk_place *p
 int bulk_read_bytes(struct bulk *b, uint32_t file, uint64_t at, void *to, size_t bytes);
 /* Works like bulk_read(), but bypasses all caches, and returns no data. */
 int bulk_verify(struct bulk *b, const struct bulk_place *p);
-/* Works like bulk_verify() without decompressing. That finds all damage on the disk, but nothing
- * may be deleted or called repaired because of it. */
-int bulk_verify_stored(struct bulk *b, const struct bulk_place *p);
+struct bulk_check {
+	struct bulk_place place;
+	int result;
+};
+/* Works like bulk_verify() for each place, and sets its result. Without `decodes` it still finds
+ * all damage on the disk, but is no reason to delete other data or to call a chunk repaired. */
+void bulk_verify_many(struct bulk *b, struct bulk_check *checks, size_t count, bool decodes);
 /* Returns true if the file existed and reached to the end of the place when it was last listed. */
 bool bulk_holds(struct bulk *b, const struct bulk_place *p);
 /* Overwrites a damaged chunk with a copy that has its checksum, and syncs it. Returns

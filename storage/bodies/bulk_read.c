@@ -9,7 +9,11 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
+
+/* A request to the disk costs more CPU time than the checksum of a chunk, so neighbors share one. */
+enum { RUN_BYTES = 1 << 20, RUN_GAP_BYTES = 128 * 1024 };
 
 void bulk_enter(struct bulk *b, struct bulk_reader *r)
 {
@@ -195,31 +199,86 @@ static bool is_intact(const struct bulk_place *p, struct span stored, bool decod
 	return is_decoded;
 }
 
-static int verify_place(struct bulk *b, const struct bulk_place *p, bool decodes)
+/* Verifies places of one file with one read. They ascend, and the last one ends last. */
+static int verify_run(struct bulk *b, struct bulk_check *const *run, size_t count, bool decodes)
 {
-	size_t before = p->at % DIRECT_PAGE_BYTES, bytes = before + bulk_place_extent(p);
-	int fd = open_for_reading(b, p->file);
+	uint64_t from = run[0]->place.at - run[0]->place.at % DIRECT_PAGE_BYTES;
+	size_t bytes = (size_t)(bulk_place_end(&run[count - 1]->place) - from);
+	int fd = open_for_reading(b, run[0]->place.file);
 
 	if (fd < 0)
 		return fd;
 	char *pages = mem_aligned(DIRECT_PAGE_BYTES, bytes + direct_gap(bytes));
-	int rc = read_from_disk(fd, p->at - before, pages, bytes);
+	int rc = read_from_disk(fd, from, pages, bytes);
 
 	close(fd);
-	if (rc == OK && !is_intact(p, span_of(pages + before, bulk_place_extent(p)), decodes))
-		rc = ERR_CORRUPT;
+	for (size_t i = 0; rc == OK && i < count; i++) {
+		const struct bulk_place *p = &run[i]->place;
+
+		assert(p->at >= from && bulk_place_end(p) <= from + bytes);
+		struct span stored = span_of(pages + (p->at - from), bulk_place_extent(p));
+
+		run[i]->result = is_intact(p, stored, decodes) ? OK : ERR_CORRUPT;
+	}
 	free(pages);
 	return rc;
 }
 
-int bulk_verify(struct bulk *b, const struct bulk_place *p)
+static int by_place(const void *a, const void *b)
 {
-	return verify_place(b, p, true);
+	const struct bulk_place *x = &(*(struct bulk_check *const *)a)->place;
+	const struct bulk_place *y = &(*(struct bulk_check *const *)b)->place;
+
+	if (x->file != y->file)
+		return x->file < y->file ? -1 : 1;
+	return x->at < y->at ? -1 : x->at > y->at;
 }
 
-int bulk_verify_stored(struct bulk *b, const struct bulk_place *p)
+/* Returns how many of the first places are worth reading together. */
+static size_t run_length(struct bulk_check *const *sorted, size_t count)
 {
-	return verify_place(b, p, false);
+	size_t n = 1;
+
+	for (; n < count; n++) {
+		const struct bulk_place *p = &sorted[n]->place;
+		uint64_t end = bulk_place_end(&sorted[n - 1]->place);
+
+		if (p->file != sorted[0]->place.file || p->at < end ||
+		    p->at > end + RUN_GAP_BYTES ||
+		    bulk_place_end(p) > sorted[0]->place.at + RUN_BYTES)
+			break;
+	}
+	return n;
+}
+
+void bulk_verify_many(struct bulk *b, struct bulk_check *checks, size_t count, bool decodes)
+{
+	struct bulk_check **sorted = mem_zalloc(count, sizeof(struct bulk_check *));
+
+	for (size_t i = 0; i < count; i++)
+		sorted[i] = &checks[i];
+	qsort(sorted, count, sizeof(struct bulk_check *), by_place);
+	for (size_t done = 0, n = 0; done < count; done += n) {
+		n = run_length(sorted + done, count - done);
+		int rc = verify_run(b, sorted + done, n, decodes);
+
+		/* A bad sector must cost no more than the chunks in it. */
+		for (size_t i = done; rc < 0 && i < done + n; i++) {
+			int alone = n == 1 ? rc : verify_run(b, sorted + i, 1, decodes);
+
+			if (alone < 0)
+				sorted[i]->result = alone;
+		}
+	}
+	free(sorted);
+}
+
+int bulk_verify(struct bulk *b, const struct bulk_place *p)
+{
+	struct bulk_check check = { .place = *p };
+
+	bulk_verify_many(b, &check, 1, true);
+	return check.result;
 }
 
 bool bulk_holds(struct bulk *b, const struct bulk_place *p)

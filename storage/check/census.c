@@ -9,7 +9,9 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/base/printable.h"
+#include "storage/bodies/kv_bulk.h"
 #include "storage/state/audit_rows.h"
+#include "storage/state/body_inventory.h"
 #include "storage/state/cold_rows.h"
 #include "storage/state/flaggings.h"
 #include "storage/state/generation.h"
@@ -428,6 +430,7 @@ static void add_to_digest(struct census *c, enum table table, struct span key, s
 struct reading {
 	struct census *c;
 	enum kv_family family;
+	struct kv *state;
 };
 
 static int take_row(void *data, struct span key, struct span value)
@@ -455,6 +458,37 @@ static int take_row(void *data, struct span key, struct span value)
 	return OK;
 }
 
+/* An unreadable chunk that no message needs is no damage: its body is about to be collected. */
+static int take_placed_chunk(void *data, struct span key, const struct bulk_place *place)
+{
+	struct reading *r = data;
+	struct buf chunk = { 0 };
+	struct key_parts k;
+	int rc = kv_get_place(r->state, key, place, &chunk);
+
+	if (rc == OK)
+		rc = take_row(r, key, buf_span(&chunk));
+	else if (rc == ERR_CORRUPT && key_get(key, &k) && k.p.generation == r->c->p.generation &&
+		 body_inventory_needs(&(struct body_rows){ r->state, NULL, r->c->p }, key) == 0)
+		rc = OK;
+	buf_free(&chunk);
+	return rc;
+}
+
+static int take_family(struct reading *r, struct kv_range range)
+{
+	struct kv_snapshot *snapshot = NULL;
+
+	if (r->family != KV_BODY || !kv_has_bulk(r->state))
+		return kv_iterate(r->state, NULL, r->family, range, take_row, r);
+	int rc = kv_snapshot(r->state, &snapshot);
+
+	if (rc == OK)
+		rc = kv_bulk_stored(r->state, snapshot, range, take_row, take_placed_chunk, r);
+	kv_release(r->state, &snapshot);
+	return rc;
+}
+
 int census_read(struct kv *state, struct pgen p, void (*finding)(void *data, const char *text),
 		void *data, struct census *c)
 {
@@ -469,10 +503,9 @@ int census_read(struct kv *state, struct pgen p, void (*finding)(void *data, con
 	be16_put(lo, p.partition.v);
 	be16_put(hi, (uint16_t)(p.partition.v + 1));
 	for (int f = 0; rc == OK && f < KV_FAMILIES; f++) {
-		struct reading r = { c, (enum kv_family)f };
+		struct reading r = { c, (enum kv_family)f, state };
 
-		rc = kv_iterate(state, NULL, r.family,
-				(struct kv_range){ span_of(lo, 2), span_of(hi, 2) }, take_row, &r);
+		rc = take_family(&r, (struct kv_range){ span_of(lo, 2), span_of(hi, 2) });
 	}
 	end_history(c);
 	if (rc < 0)

@@ -5,7 +5,7 @@
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/body_inventory.h"
 
-enum { STEP_CHUNKS = 8, STEP_BODIES = 64, ROW_COST_BYTES = 4096 };
+enum { STEP_CHUNKS = 64, STEP_BODIES = 64, STEPS_PER_SECOND = 8, ROW_COST_BYTES = 4096 };
 /* The values of scrub_cursor.file. */
 enum { PHASE_PLACES, PHASE_INVENTORY };
 
@@ -13,6 +13,7 @@ struct body_step {
 	struct scrubber *scrubber;
 	struct scrub_cursor *cursor;
 	struct body_rows rows;
+	bool is_routine;
 	unsigned count;
 	size_t bytes;
 	GArray *unlisted; /* struct damage, for which the list had no space */
@@ -26,40 +27,82 @@ static void report_chunk(struct body_step *step, struct span key, const struct b
 		g_array_append_val(step->unlisted, d);
 }
 
-static int verify_chunk(void *data, struct span key, const struct bulk_place *place)
+struct listed_chunks {
+	struct bulk_check checks[STEP_CHUNKS];
+	uint8_t keys[STEP_CHUNKS][SCRUB_KEY_BYTES];
+	size_t key_bytes[STEP_CHUNKS];
+	size_t count;
+	uint64_t bytes, max_bytes;
+	bool is_full;
+};
+
+static int list_chunk(void *data, struct span key, const struct bulk_place *place)
 {
-	struct body_step *step = data;
-	struct scrub_cursor *c = step->cursor;
+	struct listed_chunks *l = data;
 
 	if (key.bytes >= SCRUB_KEY_BYTES)
 		return ERR_CORRUPT;
-	int rc = bulk_verify(step->scrubber->o.db->bulk, place);
-	if (rc == ERR_NO_MEMORY)
-		return rc;
-	if (rc < 0)
-		report_chunk(step, key, place);
+	memcpy(l->keys[l->count], key.at, key.bytes);
+	l->key_bytes[l->count] = key.bytes;
+	l->checks[l->count].place = *place;
+	l->bytes += bulk_place_extent(place);
+	l->is_full = ++l->count == STEP_CHUNKS || l->bytes >= l->max_bytes;
+	return l->is_full;
+}
+
+/* The pace waits only between steps, so a low bandwidth needs short ones. */
+static uint64_t routine_step_bytes(struct scrubber *s)
+{
+	pthread_mutex_lock(&s->lock);
+	uint64_t bytes = s->limits.bytes_per_second / STEPS_PER_SECOND;
+
+	pthread_mutex_unlock(&s->lock);
+	return bytes;
+}
+
+/* Reports a damaged chunk, and moves the cursor past it. */
+static void take_verified_chunk(struct body_step *step, struct span key,
+				const struct bulk_check *check)
+{
+	struct scrub_cursor *c = step->cursor;
+
+	if (check->result < 0 && !scrub_chunk_is_garbage(step->scrubber->o.db, key))
+		report_chunk(step, key, &check->place);
 	memcpy(c->key, key.at, key.bytes);
 	c->key[key.bytes] = 0;
 	c->key_bytes = key.bytes + 1;
-	c->bytes += bulk_place_extent(place);
-	step->bytes += bulk_place_extent(place);
-	return ++step->count == STEP_CHUNKS;
+	c->bytes += bulk_place_extent(&check->place);
+	step->bytes += bulk_place_extent(&check->place);
 }
 
 /* Only the rows of state/ have the checksums, so the chunks are read in the order of their keys.
  * Returns 1 if the partition has more. */
 static int verify_next_places(struct body_step *step, partition_id p)
 {
-	const struct scrub_cursor from = *step->cursor;
+	const struct scrub_cursor *c = step->cursor;
+	struct bulk *bulk = step->scrubber->o.db->bulk;
+	struct listed_chunks l = { .max_bytes = step->is_routine
+							? routine_step_bytes(step->scrubber)
+							: UINT64_MAX };
+	struct bulk_reader reader;
 	uint8_t end[2];
 
 	be16_put(end, (uint16_t)(p.v + 1));
+	bulk_enter(bulk, &reader); /* BU2 */
 	int rc = kv_bulk_places(
 		step->rows.kv,
-		(struct kv_range){ span_of(from.key, from.key_bytes), span_of(end, sizeof(end)) },
-		verify_chunk, step);
+		(struct kv_range){ span_of(c->key, c->key_bytes), span_of(end, sizeof(end)) },
+		list_chunk, &l);
 
-	return rc < 0 ? rc : step->count == STEP_CHUNKS;
+	if (l.count > 0)
+		bulk_verify_many(bulk, l.checks, l.count, !step->is_routine);
+	bulk_leave(bulk, &reader);
+	for (size_t i = 0; i < l.count; i++) {
+		if (l.checks[i].result == ERR_NO_MEMORY)
+			return ERR_NO_MEMORY;
+		take_verified_chunk(step, span_of(l.keys[i], l.key_bytes[i]), &l.checks[i]);
+	}
+	return rc < 0 ? rc : l.is_full;
 }
 
 /* The chunks that exist are verified with their files. */
@@ -123,9 +166,11 @@ static int account_for_next_bodies(struct body_step *step, partition_id p)
 	return rc < 0 ? rc : step->count > STEP_BODIES;
 }
 
-int scrub_verify_next_bodies(struct scrubber *s, struct scrub_cursor *c)
+int scrub_verify_next_bodies(struct scrubber *s, struct scrub_cursor *c, bool is_routine)
 {
-	struct body_step step = { .scrubber = s, .cursor = c, .rows.kv = s->o.db->state_kv };
+	struct body_step step = {
+		.scrubber = s, .cursor = c, .rows.kv = s->o.db->state_kv, .is_routine = is_routine
+	};
 	struct kv_pacer pacer = scrub_pacer(s);
 
 	c->key_bytes = MAX(c->key_bytes, 2);
@@ -163,7 +208,8 @@ static int report_if_outside_file(void *scrubber, struct span key, const struct 
 {
 	struct scrubber *s = scrubber;
 
-	if (bulk_holds(s->o.db->bulk, place) || scrub_damage_add(s, scrub_chunk_damage(key, place)))
+	if (bulk_holds(s->o.db->bulk, place) || scrub_chunk_is_garbage(s->o.db, key) ||
+	    scrub_damage_add(s, scrub_chunk_damage(key, place)))
 		return atomic_load(&s->stopping);
 	s->pass_is_due = true;
 	return 1;

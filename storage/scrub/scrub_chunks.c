@@ -12,7 +12,7 @@ enum { BATCH_CHUNKS = 64 };
 
 enum chunk_state {
 	CHUNK_INTACT,
-	CHUNK_OBSOLETE, /* it was deleted, or its body is in a pack */
+	CHUNK_OBSOLETE, /* it was deleted, no message refers to it, or its body is in a pack */
 	CHUNK_REPLACED, /* an intact copy is at hand, or has been written */
 	CHUNK_LOST,
 };
@@ -46,6 +46,16 @@ static bool is_current(const struct db *db, struct pgen p)
 static int is_needed(const struct db *db, const struct chunk_repair *r)
 {
 	return body_inventory_needs(&(struct body_rows){ db->state_kv, NULL, r->p }, r->key);
+}
+
+/* The rows of another generation may be incomplete, so they prove nothing. */
+bool scrub_chunk_is_garbage(const struct db *db, struct span key)
+{
+	struct key_parts parts;
+
+	return key_get(key, &parts) && parts.p.partition.v < db->identity.partitions &&
+	       is_current(db, parts.p) &&
+	       body_inventory_needs(&(struct body_rows){ db->state_kv, NULL, parts.p }, key) == 0;
 }
 
 /* SC1. The sender has verified its copy; the place, if there is one, has the original checksum. */
@@ -90,9 +100,12 @@ static int fetch_copy(struct scrubber *s, struct chunk_repair *r)
 		return rc;
 	if (rc == ERR_MISSING)
 		rc = fetch_from_spare_copy(s, r);
-	r->state = rc == OK && is_valid_copy(r) ? CHUNK_REPLACED
-		   : is_packed(s->o.db, r) == 1 ? CHUNK_OBSOLETE
-						: CHUNK_LOST;
+	if (rc == OK && is_valid_copy(r))
+		r->state = CHUNK_REPLACED;
+	else if (is_packed(s->o.db, r) == 1 || scrub_chunk_is_garbage(s->o.db, r->key))
+		r->state = CHUNK_OBSOLETE;
+	else
+		r->state = CHUNK_LOST;
 	if (r->state == CHUNK_LOST && s->standby != NULL &&
 	    s->standby->fetch(s->standby->data, r->key, &r->copy) == OK && is_valid_copy(r))
 		r->state = CHUNK_REPLACED;

@@ -174,12 +174,13 @@ void scrub_pass_begin(struct scrubber *s)
 	s->cursor = (struct scrub_cursor){ .area = 0 };
 	s->started = clock_real_seconds();
 	s->total_bytes = 0;
+	s->effort = (struct scrub_effort){ 0 };
 	s->has_gaps = false;
 	s->dirty = true;
 	pthread_mutex_unlock(&s->lock);
 }
 
-void scrub_pass_step(struct scrubber *s)
+void scrub_pass_step(struct scrubber *s, bool is_routine)
 {
 	uint64_t total = s->total_bytes > 0 ? s->total_bytes : size_of_all_data(s);
 	struct scrub_cursor c = s->cursor;
@@ -187,7 +188,8 @@ void scrub_pass_step(struct scrubber *s)
 	pthread_mutex_lock(&s->lock);
 	s->total_bytes = total;
 	pthread_mutex_unlock(&s->lock);
-	int rc = c.area == SCRUB_BULK ? scrub_verify_next_bodies(s, &c) : verify_next_file(s, &c);
+	int rc = c.area == SCRUB_BULK ? scrub_verify_next_bodies(s, &c, is_routine)
+				      : verify_next_file(s, &c);
 
 	if (rc == 1 && c.area == SCRUB_LOG)
 		rc = verify_rest_of_log(s);

@@ -1,6 +1,6 @@
 /* scrub_private.h: the scrubber's state, for its own files:
  *
- *	scrubber.c      the thread: what to do next, and how fast
+ *	scrubber.c      the thread: what to do next, and when
  *	scrub_pass.c    verifies one piece of the data after the other
  *	scrub_bodies.c  the part of a pass that covers bodies
  *	scrub_repair.c  repairs each area
@@ -81,6 +81,7 @@ struct scrubber {
 	struct scrub_cursor cursor;
 	int64_t created, started, finished; /* of the file; of the last pass, in unix seconds */
 	uint64_t total_bytes;               /* of the pass, about */
+	struct scrub_effort effort;         /* of the routine pass, in this process */
 	struct repair_attempts attempts[SCRUB_AREAS];
 	json_t *affected; /* the result of the last survey */
 	uint64_t affected_count;
@@ -113,7 +114,7 @@ bool scrub_sleep(void *scrubber, unsigned milliseconds);
 
 void scrub_pass_begin(struct scrubber *s);
 /* Verifies the next file or the next few chunks. */
-void scrub_pass_step(struct scrubber *s);
+void scrub_pass_step(struct scrubber *s, bool is_routine);
 /* Works like kv_files() for state/, log/ or words/. */
 size_t scrub_list_files(struct scrubber *s, enum scrub_area area, struct kv_file **ret);
 /* Works like kv_file_verify(), but returns ERR_CORRUPT only for a file that is still needed.
@@ -128,7 +129,7 @@ int scrub_await_log(struct scrubber *s);
 /* ---- scrub_bodies.c ---- */
 
 /* Verifies the next few chunks or bodies, and advances *c. Returns 1 after the last one. */
-int scrub_verify_next_bodies(struct scrubber *s, struct scrub_cursor *c);
+int scrub_verify_next_bodies(struct scrubber *s, struct scrub_cursor *c, bool is_routine);
 /* Lists the chunks that have BULK_PLACE_LOST, or whose file is missing or too short. */
 void scrub_report_missing_chunks(struct scrubber *s);
 
@@ -136,6 +137,9 @@ void scrub_report_missing_chunks(struct scrubber *s);
 
 /* `place` is NULL if it is not known. */
 struct damage scrub_chunk_damage(struct span key, const struct bulk_place *place);
+/* Returns true if no message needs the chunk, so that its loss is no damage. It keeps its place
+ * until its body is collected. */
+bool scrub_chunk_is_garbage(const struct db *db, struct span key);
 /* Repairs the chunks in an array of struct damage, and removes them from the list. Returns OK,
  * ERR_MISSING if one is lost, or another error. */
 int scrub_repair_chunks(struct scrubber *s, const GArray *damage);
@@ -165,6 +169,8 @@ int scrub_survey(struct scrubber *s);
 
 /* ---- scrub_record.c; these take the lock ---- */
 
+/* Describes the current pass. Unlike for the others, the caller holds the lock. */
+struct scrub_progress scrub_progress_locked(const struct scrubber *s);
 void scrub_record_load(struct scrubber *s);
 void scrub_record_save(struct scrubber *s);
 /* Does nothing if the damage is already known. Returns false if the list is full. Thread: any. */

@@ -290,6 +290,19 @@ void scrub_record_load(struct scrubber *s)
 
 /* ---- reports ---- */
 
+struct scrub_progress scrub_progress_locked(const struct scrubber *s)
+{
+	int64_t period = (int64_t)(s->limits.period_ms / 1000);
+
+	return (struct scrub_progress){
+		.now = clock_real_seconds(),
+		.started = s->started,
+		.due = s->limits.period_ms > 0 ? MAX(s->finished, s->created) + period : 0,
+		.total_bytes = s->total_bytes,
+		.verified_bytes = s->cursor.bytes,
+	};
+}
+
 json_t *scrubber_report(struct scrubber *s)
 {
 	pthread_mutex_lock(&s->lock);
@@ -317,10 +330,13 @@ void scrubber_figures(struct scrubber *s, struct scrub_figures *ret)
 				       .found = atomic_load(&s->found),
 				       .repaired = atomic_load(&s->repaired) };
 	pthread_mutex_lock(&s->lock);
+	const struct scrub_progress pass = scrub_progress_locked(s);
+
 	ret->damaged = s->damage->len;
 	ret->affected_messages = s->affected_count;
 	ret->finished = s->finished;
-	if (s->limits.period_ms > 0)
-		ret->due = MAX(s->finished, s->created) + (int64_t)(s->limits.period_ms / 1000);
+	ret->due = pass.due;
+	ret->is_behind = s->cursor.area < SCRUB_AREAS && !s->on_request &&
+			 scrub_pace_is_behind(&s->limits, &pass, s->effort);
 	pthread_mutex_unlock(&s->lock);
 }

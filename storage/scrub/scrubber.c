@@ -14,7 +14,7 @@ enum { IDLE_MILLISECONDS = 1000, SAVE_MILLISECONDS = 60 * 1000 };
 enum { FIRST_PASS_SECONDS = 10 * 60 };     /* after the first start, which has other work to do */
 enum { CONNECT_MILLISECONDS = 2000 };      /* after a start, until the other nodes are reachable */
 enum { RESTART_MILLISECONDS = 10 * 1000 }; /* after a repair, until stopped replicas run */
-enum { SLOWEST_BYTES_PER_SECOND = 1 << 20, PACE_BYTES = 64 * 1024, PACE_STEP_BYTES = 1024 };
+enum { PACE_BYTES = 64 * 1024, PACE_STEP_BYTES = 1024 };
 enum { RETRY_MILLISECONDS = 1000, RETRY_MAX_MILLISECONDS = 6 * 3600 * 1000 };
 /* Lost chunks are cheap to retry, and come back soon after a copy has appeared. */
 enum { LOST_RETRY_MILLISECONDS = 4000, LOST_RETRY_EACH_MILLISECONDS = 200 };
@@ -60,23 +60,24 @@ static void begin_paced_piece(struct scrubber *s)
 	s->paced_bytes = 0;
 }
 
-/* Passes start every half period, and aim to take a quarter. So no byte stays unverified for a
- * whole period, even if it is read early in one pass and late in the next. */
 static bool keep_to_limits(struct scrubber *s)
 {
 	struct thread_pace now;
 
 	notice_failed_reads(s);
-	pthread_mutex_lock(&s->lock);
-	struct scrub_limits limits = s->limits;
-	pthread_mutex_unlock(&s->lock);
-	uint64_t needed = s->total_bytes / MAX(limits.period_ms / 4000, 1);
-	uint64_t rate = MIN(MAX(needed, SLOWEST_BYTES_PER_SECOND), limits.bytes_per_second);
-
 	thread_pace_begin(&now);
-	uint64_t end_ns =
-		s->paced_ns + MAX(s->paced_bytes * 1000000000 / rate,
-				  (now.cpu_ns - s->paced_cpu_ns) * 100 / limits.cpu_percent);
+	const struct scrub_effort piece = { .bytes = s->paced_bytes,
+					    .wall_ns = now.wall_ns - s->paced_ns,
+					    .cpu_ns = now.cpu_ns - s->paced_cpu_ns };
+
+	pthread_mutex_lock(&s->lock);
+	const struct scrub_progress pass = scrub_progress_locked(s);
+	uint64_t end_ns = s->paced_ns + scrub_pace_ns(&s->limits, &pass, piece);
+
+	s->effort.bytes += piece.bytes;
+	s->effort.wall_ns += piece.wall_ns;
+	s->effort.cpu_ns += piece.cpu_ns;
+	pthread_mutex_unlock(&s->lock);
 	bool go = scrub_wait(s, end_ns > now.wall_ns ? end_ns - now.wall_ns : 0, true);
 
 	begin_paced_piece(s);
@@ -276,7 +277,7 @@ static void scrub_turn(struct scrubber *s)
 		if (s->survey_is_due)
 			(void)scrub_sleep(s, RETRY_MILLISECONDS);
 	} else if (in_pass) {
-		scrub_pass_step(s);
+		scrub_pass_step(s, !on_request); /* SC5 */
 	} else if (s->pass_is_due || is_time_for_pass(s)) {
 		s->pass_is_due = false;
 		scrub_pass_begin(s);
@@ -326,7 +327,7 @@ static int fetch_for_read(void *data, struct span key, struct buf *ret)
 
 void scrubber_set_limits(struct scrubber *s, const struct scrub_limits *limits)
 {
-	assert(limits->bytes_per_second > 0 && limits->cpu_percent > 0);
+	assert(limits->bytes_per_second > 0 && limits->cpu_percent <= 100);
 	pthread_mutex_lock(&s->lock);
 	s->limits = *limits;
 	pthread_mutex_unlock(&s->lock);
@@ -402,7 +403,7 @@ struct scrubber *scrubber_new(const struct scrubber_options *o)
 
 	s->o = *o;
 	s->dir = mem_strdup(o->dir);
-	s->limits = (struct scrub_limits){ 0, SLOWEST_BYTES_PER_SECOND, 1 };
+	s->limits = (struct scrub_limits){ 0, SCRUB_SLOWEST_BYTES_PER_SECOND, 1 };
 	s->damage = g_array_new(FALSE, FALSE, sizeof(struct damage));
 	s->affected = json_array();
 	s->spare_holders = mem_zalloc(o->db->identity.partitions, sizeof(*s->spare_holders));

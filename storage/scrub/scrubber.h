@@ -12,12 +12,14 @@
  *   SC2  Damage stays in the file DIR/scrub until it is repaired, or its data is no longer needed.
  *   SC3  No partition's rows are replaced by a snapshot while state/ is rebuilt.
  *   SC4  Damage counts as repaired only if its data has been read back, or was not needed.
+ *   SC5  Only a routine pass verifies chunks without decompressing them. A requested one may be the
+ *        reason why other data is deleted.
  *
- * A pass starts every half scrub.period and aims to take a quarter of it. Its position is saved
- * every minute. It drops each file from the page cache and reads the file itself (kv_file.h);
- * RocksDB's C API cannot verify one, so rocks_verify.c parses them. A file is damaged only if it
- * fails twice and its store still needs it. If damage hides some rows, the report is not
- * `complete`.
+ * scrub_pace.h decides how fast a routine pass is. Its position is saved every minute. It drops
+ * each file from the page cache and reads the file itself (kv_file.h); RocksDB's C API cannot
+ * verify one, so rocks_verify.c parses them. A file is damaged only if it fails twice and its store
+ * still needs it, and a chunk only if a message needs it. If damage hides some rows, the report is
+ * not `complete`.
  *
  * The replacement of a chunk goes into RocksDB, unless this process has written the file and the
  * log still refers to it. Until the repair ends, a leader fetches each unreadable chunk that a
@@ -30,16 +32,11 @@
 
 #include "storage/datadir/db.h"
 #include "storage/scrub/repair_peers.h"
+#include "storage/scrub/scrub_pace.h"
 
 #include <jansson.h>
 
 struct scrubber; /* opaque */
-
-struct scrub_limits {
-	uint64_t period_ms; /* all data is verified within this time; 0: only on request */
-	uint64_t bytes_per_second;
-	unsigned cpu_percent; /* of one core */
-};
 
 struct scrubber_options {
 	struct db *db;
@@ -84,6 +81,7 @@ struct scrub_figures {
 	uint64_t affected_messages;
 	int64_t finished; /* when the last complete pass ended, in unix seconds; 0: never */
 	int64_t due;      /* when the next pass should have ended; 0: there is no period */
+	bool is_behind;   /* the pass in progress will probably end after that */
 };
 void scrubber_figures(struct scrubber *s, struct scrub_figures *ret);
 

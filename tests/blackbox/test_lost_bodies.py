@@ -7,9 +7,12 @@ import shutil
 import pytest
 
 from lib import imapc
-from lib.bitflips import LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail
+from lib.backups import expunge
+from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, files, flip, flip_in_mail,
+                          random_mail, scrub)
 from lib.erasure import find, marker, message, run_erase
-from lib.lost_bodies import SMALL_FILES, assert_served, erase, named, reports, scrub_now
+from lib.lost_bodies import (LIMIT_SECONDS, SMALL_FILES, assert_served, erase, named, reports,
+                             scrub_now)
 from lib.server import Server
 from lib.waiting import wait_until
 
@@ -189,3 +192,21 @@ def test_an_overdue_rebuild_gives_up_the_bodies_of_a_damaged_table(node):
     assert not node.admin.checked("GET", page)["done"]
     shutil.rmtree(item)
     wait_until(lambda: node.admin.checked("GET", page)["done"])
+
+
+@pytest.mark.parametrize("damage", ["flip", pytest.param("remove", marks=pytest.mark.slow)])
+def test_no_damage_remains_once_the_lost_messages_are_expunged(node, damage):
+    if damage == "flip":
+        flip_in_mail(node.data, "bulk/*", node.mails[1])
+    else:
+        os.remove(*files(node.data, "bulk/*"))
+    node.start()
+    assert ("joe", "INBOX", 2) in named(scrub_now(node.admin)[0])
+    for name in "ann", "joe":
+        with client(node, name) as c:
+            expunge(c, "2")
+    wait_until(lambda: not reports(node.admin)[0]["damage"], LIMIT_SECONDS)
+    assert "no known damage" in scrub(node.admin, "--now")[0]
+    assert node.admin.metrics()["tidemark_scrub_damaged"] == 0 and node.stop() == 0
+    assert_consistent(node.data)
+    assert scrub_now(node.start().admin)[0]["found"] == 0

@@ -6,6 +6,7 @@ import json
 import os
 import random
 import signal
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -15,8 +16,9 @@ from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, f
                           flip_in_mail, random_mail, run_script, scrub)
 from lib.cold_stores import await_packing
 from lib.logfiles import newest
-from lib.server import Server, with_hooks
+from lib.server import Server, binary, with_hooks
 from lib.waiting import wait_until
+from tidemark.configuration import Configuration
 from tidemark.scrub import scrubbing
 
 pytestmark = pytest.mark.tidemark_only
@@ -164,6 +166,37 @@ def test_a_pass_runs_by_itself_at_a_bounded_rate_and_resumes(node):
     restart(node, "scrub: {period: 1000d, cpu-percent: 100}\n")
     assert report(node)["started"] == record["started"]
     assert report(node)["verified"] >= record["cursor"]["bytes"]
+
+
+@pytest.mark.local_bodies("a large local body keeps the pass busy")
+def test_status_warns_before_a_pass_is_late(node):
+    def warnings():
+        return [p["what"] for p in node.admin.checked("GET", "/cluster/health")["problems"]
+                if p["check"] == "scrub"]
+    with client(node) as c:
+        append_all(c, [random_mail(random.Random(9), 40 * LARGE)])  # two minutes at 64K
+    assert node.stop() == 0
+    finished = int(time.time()) - 7 * 86400 + 60  # which leaves a minute beyond the margin
+    with open(os.path.join(node.data, "scrub"), "w") as f:
+        json.dump({"created": 1, "started": 1, "finished": finished, "requested": False,
+                   "gaps": False, "damage": [], "cursor": {
+                       "directory": "", "file": 0, "last_file": 0, "key": "", "bytes": 0}}, f)
+    restart(node, "scrub: {period: 8d, bandwidth: 64K, cpu-percent: auto}\n")
+    wait_until(lambda: warnings() == ["node 1: the scrub is too slow to end within scrub.period"])
+    assert node.admin.metrics()["tidemark_scrub_due_time_seconds"] > time.time() + 23 * 3600
+    node.extra = "scrub: {period: 14d, bandwidth: 64K, cpu-percent: auto}\n"
+    node.write_config()
+    node.signal(signal.SIGHUP)
+    wait_until(lambda: not warnings())
+
+
+def test_a_new_configuration_derives_the_share_of_a_core(tmp_path):
+    config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+    config.replace("data: /srv/mail\n")
+    assert config.value("scrub.cpu-percent") == "5"
+    os.remove(config.path)
+    config.begin("/srv/mail")
+    assert config.value("scrub.cpu-percent") == "auto"
 
 
 def test_a_bad_request_is_refused(node):

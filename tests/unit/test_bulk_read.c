@@ -1,6 +1,7 @@
 /* How much of a compressed chunk is decoded when it is written, read and verified. */
 #include "tests/unit/storage_fixture.h"
 
+#include "storage/base/crash_point.h"
 #include "storage/base/file.h"
 #include "storage/bodies/bulk_mover.h"
 #include "storage/bodies/chunk_record.h"
@@ -61,6 +62,7 @@ static void tear_down(void)
 /* Fills node.chunk, and returns the key that it has as chunk `n` of a body. */
 static struct span make_chunk(const char *header, uint32_t n)
 {
+	buf_reset(&node.chunk);
 	buf_puts(&node.chunk, header);
 	for (unsigned line = 0; node.chunk.bytes < MESSAGE_CHUNK_BYTES; line++)
 		buf_printf(&node.chunk, "line %u\r\n", line * line);
@@ -91,6 +93,14 @@ static size_t read_prefix(struct span key, size_t wanted)
 	ck_assert_int_eq(kv_get_prefix(node.kv, KV_ALL, key, wanted, &node.got), OK);
 	ck_assert_mem_eq(node.got.at, node.chunk.at, node.got.bytes);
 	return node.got.bytes;
+}
+
+static int verify_stored(struct bulk_place place)
+{
+	struct bulk_check check = { .place = place };
+
+	bulk_verify_many(node.bulk, &check, 1, false);
+	return check.result;
 }
 
 /* Changes a byte near the end of the record, and its checksum too if that should hide it. */
@@ -140,11 +150,11 @@ START_TEST(damage_after_the_header_fails_every_kind_of_read)
 	struct span key = make_chunk(headers[0], 0);
 	const struct bulk_place place = store_chunk(key);
 
-	ck_assert_int_eq(bulk_verify_stored(node.bulk, &place), OK);
+	ck_assert_int_eq(verify_stored(place), OK);
 	ck_assert_int_eq(bulk_verify(node.bulk, &place), OK);
 	damage_record(key, &place, false);
 	ck_assert_int_eq(kv_get_prefix(node.kv, KV_ALL, key, 1, &node.got), ERR_CORRUPT);
-	ck_assert_int_eq(bulk_verify_stored(node.bulk, &place), ERR_CORRUPT);
+	ck_assert_int_eq(verify_stored(place), ERR_CORRUPT);
 	ck_assert_int_eq(bulk_verify(node.bulk, &place), ERR_CORRUPT);
 }
 END_TEST
@@ -156,8 +166,33 @@ START_TEST(a_full_verification_decodes_even_a_cached_chunk)
 
 	ck_assert_int_eq(kv_get(node.kv, NULL, KV_BODY, key, &node.got), OK);
 	damage_record(key, &place, true);
-	ck_assert_int_eq(bulk_verify_stored(node.bulk, &place), OK);
+	ck_assert_int_eq(verify_stored(place), OK);
 	ck_assert_int_eq(bulk_verify(node.bulk, &place), ERR_CORRUPT);
+}
+END_TEST
+
+START_TEST(neighbors_share_a_read_but_not_their_damage)
+{
+	enum { COUNT = 12, DAMAGED = 4 };
+	struct bulk_check checks[COUNT + 1] = { [COUNT] = { .place = BULK_PLACE_LOST } };
+
+	for (uint32_t n = 0; n < COUNT; n++) {
+		struct span key = make_chunk("", n);
+
+		ck_assert_int_eq(bulk_mover_add(node.mover, key, buf_span(&node.chunk),
+						&(struct chunk_origin){ .kind = ORIGIN_NOWHERE }),
+				 OK);
+	}
+	for (uint32_t n = 0; n < COUNT; n++) /* in reverse */
+		checks[n].place = place_of(make_chunk("", COUNT - 1 - n));
+	damage_record(make_chunk("", COUNT - 1 - DAMAGED), &checks[DAMAGED].place, false);
+	uint64_t reads = crash_point_passed("bulk.read");
+
+	fault_fail_nth((uint64_t)_i, ERR_IO); /* the shared read, unless it is 0 */
+	bulk_verify_many(node.bulk, checks, COUNT + 1, false);
+	for (size_t i = 0; i <= COUNT; i++)
+		ck_assert_int_eq(checks[i].result, i == DAMAGED || i == COUNT ? ERR_CORRUPT : OK);
+	ck_assert_uint_le(crash_point_passed("bulk.read") - reads, _i == 0 ? 2 : 2 + COUNT);
 }
 END_TEST
 
@@ -193,6 +228,7 @@ int main(void)
 	tcase_add_loop_test(t, a_record_without_a_block_for_the_header_is_decoded_whole, 0, 2);
 	tcase_add_test(t, damage_after_the_header_fails_every_kind_of_read);
 	tcase_add_test(t, a_full_verification_decodes_even_a_cached_chunk);
+	tcase_add_loop_test(t, neighbors_share_a_read_but_not_their_damage, 0, 2);
 	tcase_add_test(t, a_chunk_that_is_compressed_incorrectly_keeps_its_place);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);

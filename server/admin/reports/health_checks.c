@@ -367,6 +367,11 @@ static void check_data(const struct health *h, json_int_t id, const json_t *s)
 	if (due > 0 && now > due + SCRUB_LATE_SECONDS)
 		health_report(h, "scrub", id, (json_int_t)due,
 			      json_sprintf("node %lld: the scrub is overdue", id));
+	else if (health_metric(s, "tidemark_scrub_behind", "", 0) > 0)
+		health_report(
+			h, "scrub", id, 0,
+			json_sprintf("node %lld: the scrub is too slow to end within scrub.period",
+				     id));
 }
 
 static void check_stores(const struct health *h, json_int_t id, const json_t *s)
