@@ -3,7 +3,9 @@
 #include "storage/backup/copy_verify.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
+#include "storage/bodies/bulk.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +110,13 @@ static int print_verification(const struct copy_verification *v)
 
 		(void)printf("%s %s\n", words[file->verdict], file->name);
 	}
+	for (guint i = 0; rc == OK && i < v->gaps->len; i++) {
+		const struct bulk_place *gap = &g_array_index(v->gaps, struct bulk_place, i);
+		char name[PATH_MAX];
+
+		(void)printf("gap %" PRIu64 " %" PRIu32 " %s\n", gap->at, bulk_place_extent(gap),
+			     bulk_path(name, "bulk", gap->file));
+	}
 	for (size_t i = 0; i < json_array_size(missing); i++) {
 		(void)fputs("missing ", stdout);
 		(void)json_dumpf(json_array_get(missing, i), stdout, JSON_ENSURE_ASCII);
@@ -126,6 +135,7 @@ int verify_copy_main(const char *dir)
 	size_t unreported = 0;
 	struct copy_verification v = { .copy = &copy,
 				       .pacer = { report_progress, &unreported },
+				       .gaps = g_array_new(FALSE, FALSE, sizeof(struct bulk_place)),
 				       .files = g_array_new(FALSE, FALSE,
 							    sizeof(struct copy_file)) };
 	int rc = read_requests(&v, bodies) ? OK : ERR_BAD_INPUT;
@@ -140,6 +150,7 @@ int verify_copy_main(const char *dir)
 		(void)fprintf(stderr, "tidemarkd: cannot verify %s: %s\n", dir, err_name(rc));
 	copy_store_close(&copy);
 	g_array_free(v.files, TRUE);
+	g_array_free(v.gaps, TRUE);
 	g_array_free(bodies, TRUE);
 	return rc == OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -9,6 +9,7 @@
  * caller can limit the speed. Its results are these lines:
  *
  *	intact|damaged|unverified|absent NAME
+ *	gap AT BYTES NAME    an unreadable part of a file in bulk/ that a message needs
  *	missing JSON         an unreadable message (storage/scrub/body_survey.h)
  *	audited              no other message is unreadable
  *	body PARTITION ID intact|damaged|unverified|absent|packed PACK

@@ -207,8 +207,10 @@ static int verify_chunk(void *data, struct span key, const struct bulk_place *pl
 	if (parts.p.generation != rows.p.generation || !is_lost_with_place(&rows, key))
 		return OK;
 	g_hash_table_add(s->suspects, g_memdup2(&parts.guid, sizeof(parts.guid)));
-	if (!bulk_place_is_lost(place))
-		blame_file(s, place->file);
+	if (bulk_place_is_lost(place))
+		return OK;
+	blame_file(s, place->file);
+	g_array_append_vals(s->v->gaps, place, 1);
 	return OK;
 }
 

@@ -40,6 +40,7 @@ struct copy_verification {
 	struct kv_pacer pacer;
 	bool reads_all; /* each message is read, whatever the files' verdicts are */
 	GArray *files;  /* struct copy_file */
+	GArray *gaps;   /* receives the bulk_place of each unreadable chunk that a message needs */
 };
 
 /* Sets the verdict of each file, and appends the files that are absent or too short. A file of a

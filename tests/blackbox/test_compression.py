@@ -15,6 +15,7 @@ from lib.bitflips import (append_all, assert_consistent, bodies, files, flip_in_
                           scrub, write_to_files)
 from lib.compressed import (AS_RELEASED, CONVERTED, NEVER, SOON, await_compression, bytes_in,
                             files_by_partition, wordy_mail)
+from lib.lost_bodies import named, reports
 from lib.server import Server, with_hooks
 from lib.waiting import let_time_pass, wait_until
 from tidemark.backup.node import copy_of
@@ -391,7 +392,87 @@ def test_a_backup_and_a_start_find_missing_files_through_the_index():
         os.truncate(paths[1], 1000)
         site.server.start()
         wait_until(lambda: site.server.admin.metrics()["tidemark_scrub_damaged"] == 2, LIMIT)
-        flip_in_mail(site.server.data, "bulk/*.zst", mails[2])  # the backup has an intact copy
-        assert [m["uid"] for m in site.ops("backup", code=1)[1]["missing"]] == [1, 2]
+        flip_in_mail(site.server.data, "bulk/*.zst", mails[2])
+        site.ops("backup")  # the previous one has all three
+        site.vault += "-new"
+        assert [m["uid"] for m in site.ops("backup", code=1)[1]["missing"]] == [1, 2, 3]
     finally:
         site.server.remove()
+
+
+@pytest.mark.ci
+def test_a_backup_takes_lost_chunks_from_the_previous_one_but_no_erased_ones():
+    site, rng = Place(extra="partitions: 1\n", env=SOON), random.Random(1)
+    try:
+        node, markers = site.server, {"body": erasure.marker()}
+        mails = [wordy_mail(rng, LARGE) for _ in range(4)]
+        with site.client() as c, erasure.log_in(node, "leaver") as leaver:
+            for some in mails[:2], mails[2:]:
+                append_all(c, some)
+                append_all(leaver, [wordy_mail(rng, LARGE, markers["body"])])
+                await_compression(node.admin)
+                if some == mails[:2]:
+                    first = files(node.data, "bulk/*.zst")
+        site.ops("backup")
+        for path in files(node.data, "bulk/*.zst"):
+            if path in first:
+                os.remove(path)
+            else:
+                os.truncate(path, os.path.getsize(path) // 2)
+        site.ops("backup")
+        node.admin.delete("leaver")
+        erasure.erase(node, "leaver")
+        site.ops("backup")
+
+        data = node.path("restored")
+        site.ops("restore", "--to", data)
+        assert erasure.find(data, markers) == {}
+        other = site.started_with(data)
+        try:
+            assert bodies(site.client(other)) == mails
+        finally:
+            other.remove()
+    finally:
+        site.server.remove()
+
+
+def test_only_a_routine_scrub_skips_the_decompression():
+    site = Place(extra="partitions: 1\nscrub: {period: 2s, cpu-percent: auto}\n", env=SOON)
+    try:
+        node, mail = site.server, wordy_mail(random.Random(1), LARGE)
+        with site.client() as c:
+            append_all(c, [mail])
+            await_compression(node.admin)
+            c.select()
+            assert c.okay("FETCH 1 BODY.PEEK[HEADER]").by_number()[1]["BODY[HEADER]"] == \
+                mail[:mail.index(b"\r\n\r\n") + 4]
+            path, = files(node.data, "bulk/*.zst")
+            compressed.garble_first_record(path)
+            since = time.time()
+            wait_until(lambda: (report := reports(node.admin)[0])["started"] > since
+                       and report["state"] == "idle", LIMIT)
+            assert reports(node.admin)[0]["found"] == 0
+        assert [m["uid"] for m in site.ops("backup", code=1)[1]["missing"]] == [1]
+        assert named(scrub(node.admin, "--now", code=3)[1][0]) == [("joe", "INBOX", 1)]
+        assert reports(node.admin)[0]["found"] == 1
+    finally:
+        site.server.remove()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("writer", ["0.15.0", "this release"])
+def test_both_releases_read_the_records_of_the_other(node, writer):
+    released = history.program("3a0a9e2e", "debug")
+    node.program, reader = (released, None) if writer == "0.15.0" else (None, released)
+    restart(node, SOON)
+    mails = wordy_mails(node, 3)
+    name = fill(node, 0, mails)
+    await_compression(node.admin)
+    node.program = reader
+    restart(node, NEVER)
+    with erasure.log_in(node, name, create=False) as c:
+        c.select()
+        found = c.okay("FETCH 1:* BODY.PEEK[HEADER]").by_number()
+    assert [found[n + 1]["BODY[HEADER]"] for n in range(3)] == [
+        mail[:mail.index(b"\r\n\r\n") + 4] for mail in mails]
+    assert stored(node, name) == mails

@@ -80,6 +80,17 @@ def offset_of(data: bytes, text: bytes) -> int:
     return next((r.at + r.size // 2 for r in records(data) if text in r.chunk), data.find(text))
 
 
+def garble_first_record(path: str) -> None:
+    """Changes a record together with its first checksum, so that only its decoding fails."""
+    with open(path, "r+b") as f:
+        data = f.read()
+        record = bytearray(data[:next(records(data)).size])
+        record[-100] ^= 1
+        struct.pack_into(">Q", record, 8, libraries()[1].XXH3_64bits(
+            bytes(record[16:]), ctypes.c_size_t(len(record) - 16)))
+        os.pwrite(f.fileno(), record, 0)
+
+
 def files_by_partition(data: str) -> dict[int, dict[str, int]]:
     """Returns the names and sizes of the compressed files. Fails if one mixes partitions."""
     found: dict[int, dict[str, int]] = {}

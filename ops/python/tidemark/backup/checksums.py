@@ -31,6 +31,8 @@ OnRead = Callable[[int], None]
 class Findings:
     files: dict[str, str] = field(default_factory=dict)  # the verdict of each verified file
     absent: list[str] = field(default_factory=list)      # files that the rows need
+    # By file of bulk/, the offsets and lengths of the unreadable parts that messages need.
+    gaps: dict[str, list[tuple[int, int]]] = field(default_factory=dict)
     missing: list[Json] = field(default_factory=list)    # as in storage/scrub/body_survey.h
     bodies: dict[Body, str] = field(default_factory=dict)  # INTACT, "packed PACK" and so on
     is_audited: bool = False  # `missing` accounts for all rows
@@ -106,6 +108,9 @@ def run_verifier(program: str, folder: str, requests: list[str], on_read: OnRead
             elif word == "body":
                 partition, emailid, verdict = value.split(" ", 2)
                 found.bodies[int(partition), emailid] = verdict
+            elif word == "gap":
+                at, size, name = value.split(" ", 2)
+                found.gaps.setdefault(name, []).append((int(at), int(size)))
             elif word == ABSENT:
                 found.absent.append(value)
             elif word == "audited":

@@ -6,6 +6,8 @@ import glob
 import hashlib
 import os
 import secrets
+import shutil
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -22,7 +24,7 @@ from tidemark.backup.expiry_clock import ExpiryClock
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.retention import Expiry, expire
 from tidemark.backup.unpack import remove_unclaimed
-from tidemark.backup.vault import NEW, Content, Run, Share, Vault, write_text
+from tidemark.backup.vault import COMPRESSED_FILE, NEW, Content, Run, Share, Vault, write_text
 from tidemark.backup.words import size_text
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, say
@@ -39,6 +41,7 @@ class Taking:
         self.old = newest.files if newest is not None else {}
         self.unverified: dict[str, int] = {}  # by name, the offset up to which it is verified
         self.damaged: list[str] = []          # the names of which there is no intact copy
+        self.has_rejects = False              # some of the copies are not part of the run
         self.findings = checksums.Findings()  # of the files that the run finally has
         self.doubted = (checksums.overlap_of(self.old)
                         if newest is not None and is_audited(share, newest)
@@ -101,6 +104,26 @@ class Taking:
             return None
         return Content(old.file, file.stamp, list(old.pieces))
 
+    def patched(self, name: str, bad: Content | None) -> Content | None:
+        """Returns a compressed file that is damaged or absent, with its gaps filled from the
+        previous backup. The rest of that copy is left out, because the server may have erased it.
+        """
+        old = self.old.get(name)
+        if old is None or not name.endswith(COMPRESSED_FILE) or not self.share.has(old):
+            return None
+        with tempfile.TemporaryFile(dir=self.share.files, prefix=NEW) as made:
+            if bad is not None:
+                with open(self.share.file_path(bad.file), "rb") as f:
+                    shutil.copyfileobj(f, made)
+            with open(self.share.file_path(old.file), "rb") as f:
+                for at, size in self.findings.gaps[name]:
+                    made.seek(at)
+                    made.write(os.pread(f.fileno(), size, at))
+            size = made.seek(0, os.SEEK_END)
+            made.seek(0)
+            self.progress.done += size
+            return self.share.put(made, size, [0, 0])  # no file of the server has this stamp
+
     def verify(self, files: dict[str, Content]) -> dict[str, str]:
         """Verifies the new data, and returns the verdicts of the files that did not pass."""
         progress = Progress("verifying", sum(files[name].size - offset for name, offset
@@ -118,6 +141,18 @@ class Taking:
                 del self.unverified[name]
         return {name: verdict for name, verdict in verdicts.items() if verdict != checksums.INTACT}
 
+    def replace_if_intact(self, files: dict[str, Content],
+                          others: dict[str, Content]) -> dict[str, str]:
+        """Puts those of `others` into `files` that pass, and returns the result of verify()."""
+        self.has_rejects = True
+        self.unverified.update(dict.fromkeys(others, 0))
+        verdicts = self.verify({**files, **others})
+        files.update({name: other for name, other in others.items() if name not in verdicts})
+        if others.keys() & verdicts.keys():  # the findings are of the rejected copies
+            self.unverified = {name: at for name, at in self.unverified.items() if name in files}
+            verdicts = self.verify(files)
+        return verdicts
+
     def replace_damaged(self, listed: list[File], files: dict[str, Content]) -> None:
         """Verifies the new data, and replaces each damaged file for which an intact copy exists."""
         verdicts = self.verify(files)
@@ -125,11 +160,11 @@ class Taking:
                   if verdicts.get(file.name) == checksums.DAMAGED
                   and (other := self.other_copy(file, files[file.name])) is not None}
         if others:
-            self.unverified.update(dict.fromkeys(others, 0))
-            verdicts = self.verify({**files, **others})
-            files.update({name: other for name, other in others.items() if name not in verdicts})
-            if others.keys() & verdicts.keys():  # the findings are of the rejected copies
-                verdicts = self.verify(files)
+            verdicts = self.replace_if_intact(files, others)
+        others = {name: other for name in self.findings.gaps
+                  if (other := self.patched(name, files.get(name))) is not None}
+        if others:
+            verdicts = self.replace_if_intact(files, others)
         for name in verdicts:
             self.share.distrust(files[name])  # so the next run copies and verifies it again
         self.damaged = sorted([name for name in verdicts if verdicts[name] == checksums.DAMAGED]
@@ -219,9 +254,9 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
         # What is damaged now may be whole in the old ones.
         may_expire = keep and not copy.state.trouble and audit.names_all_losses()
         expiry = expire(share, keep, ExpiryClock(copy.admin)) if may_expire else Expiry()
-        if taking.damaged:
+        if taking.damaged or taking.has_rejects:
             with suppress(Trouble):
-                share.sweep()  # deletes the second copies that were damaged too
+                share.sweep()  # deletes the copies that were damaged
         copy.taken(share.name_of(run.time), share.times()[0], audit.is_complete())
         near = os.stat(share.path).st_dev == os.stat(copy.path).st_dev
     return Taken(run, share, int(taking.progress.done), expiry, near, copy.state.trouble, audit)
