@@ -112,7 +112,8 @@ static void warn_of_budget(struct partition *p, log_seq to)
 			log_warn("retained-log is exceeded; the standby will copy whole partitions "
 				 "instead of their changes",
 				 LOG_PARTITION(p->id),
-				 LOG_STR("hint", "check the standby, or raise retained-log"));
+				 LOG_STR("hint",
+					 "check the standby, or raise the retained-log options"));
 	}
 	if (!k->has_failed_replica && partition_config(p)->former_count > 0 &&
 	    dropped.v > k->shared.v && awaits_replica(p)) {
@@ -122,7 +123,8 @@ static void warn_of_budget(struct partition *p, log_seq to)
 				 "partitions "
 				 "instead of their changes",
 				 LOG_PARTITION(p->id),
-				 LOG_STR("hint", "start the node, or raise retained-log"));
+				 LOG_STR("hint",
+					 "start the node, or raise the retained-log options"));
 	}
 }
 

@@ -157,7 +157,8 @@ struct config {
 		bool subjects;
 	} history;
 
-	uint64_t retained_log_percent; /* storage/log/log_budget.h */
+	/* storage/log/log_budget.h */
+	uint64_t retained_log_percent, retained_log_bytes, retained_log_entries;
 
 	struct { /* storage/erase/eraser.h */
 		uint64_t deadline_ms, bytes_per_second;

@@ -7,9 +7,16 @@ static const struct option rows[] = {
 	  .preset = "5", .reloadable = true,
 	  .doc = "Percentage of the free disk space that the log may occupy, including its "
 		 "files in bulk/. The node retains it for an absent standby, for absent replicas "
-		 "and for the next backup, which gets at least 512M. Whatever the disk, it retains "
-		 "no more than two million entries and 4G in log/, which bounds its memory and the "
-		 "time of a start." },
+		 "and for the next backup, which gets at least 512M. retained-log-size and "
+		 "retained-log-entries also apply." },
+	{ "retained-log-size", OPTION_SIZE, AT(retained_log_bytes), .min = 64 << 20,
+	  .max = UINT64_C(256) << 30, .preset = "4G", .reloadable = true,
+	  .doc = "Maximum size of the retained log in log/, which excludes large bodies. A start "
+		 "reads all of it, and the node keeps one file open for every 16M." },
+	{ "retained-log-entries", OPTION_NUMBER, AT(retained_log_entries), .min = 10000,
+	  .max = 1000000000, .preset = "2000000", .reloadable = true,
+	  .doc = "Maximum number of entries in the retained log. Each takes memory, and time at a "
+		 "start." },
 	{ "erasure.deadline", OPTION_DURATION, AT(erasure.deadline_ms),
 	  .max = UINT64_C(3650) * 86400000, .preset = "30d", .reloadable = true,
 	  .equal = EQUAL_VALUE,

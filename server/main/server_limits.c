@@ -125,7 +125,9 @@ void server_set_sharing(const struct config *c, struct node *n, struct sharing_r
 
 void server_set_retained_log(const struct config *c, struct node *n)
 {
-	log_budget_set_percent(n->db->log, (unsigned)c->retained_log_percent);
+	log_budget_set(n->db->log,
+		       (struct log_budget){ (unsigned)c->retained_log_percent,
+					    c->retained_log_bytes, c->retained_log_entries });
 }
 
 void server_set_erasure(const struct config *c, struct node *n)

@@ -12,6 +12,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/periodic.h"
+#include "storage/log/log_budget.h"
 
 #include <pthread.h>
 
@@ -114,12 +115,32 @@ static bool has_standby(struct main_site *s)
 	return get_key(s, &unused);
 }
 
+/* Returns the schema "StandbyAbsence" for this node, or NULL while its log does not grow. */
+static json_t *max_absence_json(const struct db *db)
+{
+	static const char *const options[] = { [LOG_BOUND_DISK] = "retained-log",
+					       [LOG_BOUND_ROWS] = "retained-log-size",
+					       [LOG_BOUND_ENTRIES] = "retained-log-entries" };
+	const struct log_reach reach = log_budget_reach(db->log);
+
+	if (reach.bound == LOG_BOUND_NONE)
+		return NULL;
+	return json_pack("{s:I, s:s, s:I}", "seconds", (json_int_t)reach.seconds, "limit",
+			 options[reach.bound], "node", (json_int_t)db->identity.node);
+}
+
 json_t *main_site_json(struct main_site *s)
 {
 	pthread_mutex_lock(&s->lock);
 	json_t *json = standby_status_json(s->status, (int64_t)(clock_real_us() / 1000));
 
 	pthread_mutex_unlock(&s->lock);
+	if (json_object_get(json, "lag_ms") != NULL) {
+		json_t *absence = max_absence_json(s->node->db);
+
+		(void)json_object_set_new(json, "max_absence",
+					  absence != NULL ? absence : json_null());
+	}
 	return json;
 }
 

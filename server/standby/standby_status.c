@@ -58,12 +58,18 @@ json_t *standby_status_json(const Tm__StandbyAnswer *status, int64_t now_ms)
 void standby_status_metrics(const json_t *status, struct metrics *into)
 {
 	const json_t *lag = json_object_get(status, "lag_ms");
+	const json_t *absence = json_object_get(json_object_get(status, "max_absence"), "seconds");
 	const char *phase = json_string_value(json_object_get(status, "main_site"));
 
 	gauge_set(metrics_gauge(into, "tidemark_standby_lag_seconds", NULL,
 				"Age of the standby's copy, or of the standby while its copy is "
 				"incomplete; -1 without a standby."),
 		  lag == NULL ? -1 : json_integer_value(lag) / 1000);
+	gauge_set(
+		metrics_gauge(into, "tidemark_standby_max_absence_seconds", NULL,
+			      "Time for which this node can retain its log for an absent standby, "
+			      "at the current rate of changes; -1 without changes or a standby."),
+		absence == NULL ? -1 : json_integer_value(absence));
 	gauge_set(metrics_gauge(into, "tidemark_standby_switching", NULL,
 				"1 if the main site refuses changes because of a switch to its "
 				"standby."),

@@ -93,7 +93,7 @@ int log_open(struct kv *kv, struct marks *marks, struct bulk *b, unsigned partit
 	l->pins = mem_zalloc(partitions, sizeof(l->pins[0]));
 	l->sizes = mem_zalloc(partitions, sizeof(l->sizes[0]));
 	l->excess = mem_zalloc(partitions, sizeof(l->excess[0]));
-	atomic_init(&l->budget_percent, 100);
+	log_budget_set(l, (struct log_budget){ 100, UINT64_MAX, UINT64_MAX });
 	for (unsigned i = 0; i < partitions; i++)
 		atomic_init(&l->pins[i], UINT64_MAX);
 	inbox_init(&l->inbox, INBOX_MAX_MESSAGES, l, NULL, NULL);

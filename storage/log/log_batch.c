@@ -111,8 +111,12 @@ static void do_append(struct log *l, struct log_entry *e, bool keep_mark)
 	log_bulk_put(l->chunks, l->batch, e);
 	b->last = (struct log_pos){ e->seq, e->version };
 	log_count(&l->bytes, e->bytes);
-	log_sizes_add(&l->sizes[e->partition.v], e->seq,
-		      e->bytes - (e->place.file == 0 ? 0 : e->place.bytes));
+	size_t value_bytes = e->bytes - (e->place.file == 0 ? 0 : e->place.bytes);
+
+	log_sizes_add(&l->sizes[e->partition.v], e->seq, value_bytes);
+	l->added.entries++;
+	l->added.row_bytes += value_bytes + LOG_ROW_OVERHEAD_BYTES;
+	l->added.disk_bytes += e->bytes + LOG_ROW_OVERHEAD_BYTES;
 	if (!keep_mark)
 		touch(l, e->partition);
 }

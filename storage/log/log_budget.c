@@ -11,10 +11,21 @@
 #include <assert.h>
 #include <glib.h>
 
-void log_budget_set_percent(struct log *l, unsigned percent)
+enum { SAMPLE_MILLISECONDS = 5 * 60 * 1000 };
+
+void log_budget_set(struct log *l, struct log_budget budget)
 {
-	assert(percent <= 100);
-	atomic_store(&l->budget_percent, percent);
+	assert(budget.percent <= 100);
+	atomic_store(&l->budget_percent, budget.percent);
+	atomic_store(&l->budget_row_bytes, budget.row_bytes);
+	atomic_store(&l->budget_entries, budget.entries);
+}
+
+struct log_reach log_budget_reach(const struct log *l)
+{
+	uint64_t reach = atomic_load(&l->reach);
+
+	return (struct log_reach){ (enum log_bound)(reach >> 32), (uint32_t)reach };
 }
 
 log_seq log_budget_excess(const struct log *l, partition_id p)
@@ -25,7 +36,8 @@ log_seq log_budget_excess(const struct log *l, partition_id p)
 
 struct log_cost log_budget_bounds(const struct log *l)
 {
-	struct log_cost bounds = { UINT64_MAX, LOG_BUDGET_ROW_BYTES, LOG_BUDGET_ENTRIES };
+	struct log_cost bounds = { UINT64_MAX, atomic_load(&l->budget_row_bytes),
+				   atomic_load(&l->budget_entries) };
 	uint64_t test_bytes = TEST_BOUND("TIDEMARK_RETAINED_LOG_BYTES", 0);
 	struct room_figures room;
 
@@ -155,4 +167,43 @@ bool log_budget_review(struct log *l, struct log_cost bounds)
 	if (log_hold_take_end(l->hold, l->room))
 		log_resume_truncations(l);
 	return is_exceeded;
+}
+
+/* ---- how much time the budget covers ---- */
+
+static void shorten_reach(struct log_reach *reach, enum log_bound bound, double limit,
+			  uint64_t added, uint64_t elapsed_ms)
+{
+	if (added == 0)
+		return;
+	double seconds = MIN(limit / (double)added * (double)elapsed_ms / 1000, UINT32_MAX);
+
+	if (reach->bound == LOG_BOUND_NONE || seconds < reach->seconds)
+		*reach = (struct log_reach){ bound, (uint32_t)seconds };
+}
+
+void log_budget_forecast(struct log *l, struct log_cost bounds, uint64_t now_ms)
+{
+	const struct log_growth now = { now_ms, l->added };
+	struct log_reach reach = { LOG_BOUND_NONE, 0 };
+
+	if (l->newer.at_ms == 0 || now_ms >= l->newer.at_ms + SAMPLE_MILLISECONDS) {
+		l->older = l->newer.at_ms == 0 ? now : l->newer;
+		l->newer = now;
+	}
+	const struct log_cost *before = &l->older.added;
+	uint64_t elapsed_ms = now_ms - l->older.at_ms;
+	/* The bound is a share of the free space, which shrinks as the log grows. */
+	double share = atomic_load(&l->budget_percent) / 100.0;
+	double disk_bytes =
+		((double)bounds.disk_bytes + share * (double)atomic_load(&l->disk_bytes)) /
+		(1 + share);
+
+	shorten_reach(&reach, LOG_BOUND_DISK, disk_bytes, now.added.disk_bytes - before->disk_bytes,
+		      elapsed_ms);
+	shorten_reach(&reach, LOG_BOUND_ROWS, (double)bounds.row_bytes,
+		      now.added.row_bytes - before->row_bytes, elapsed_ms);
+	shorten_reach(&reach, LOG_BOUND_ENTRIES, (double)bounds.entries,
+		      now.added.entries - before->entries, elapsed_ms);
+	atomic_store(&l->reach, (uint64_t)reach.bound << 32 | reach.seconds);
 }

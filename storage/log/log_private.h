@@ -4,6 +4,7 @@
 
 #include "storage/kv/keys.h"
 #include "storage/log/log.h"
+#include "storage/log/log_budget.h"
 #include "storage/log/log_pace.h"
 
 #include <pthread.h>
@@ -44,6 +45,8 @@ struct log {
 
 	/* Of log_budget.h. */
 	_Atomic unsigned budget_percent;
+	_Atomic uint64_t budget_row_bytes, budget_entries;
+	_Atomic uint64_t reach;   /* struct log_reach: the bound in the upper half */
 	_Atomic uint64_t *excess; /* by partition */
 	_Atomic uint64_t disk_bytes;
 
@@ -51,6 +54,8 @@ struct log {
 	struct track *tracks;
 	struct log_sizes *sizes; /* by partition */
 	uint64_t reviewed_ms;
+	struct log_cost added; /* by this process */
+	struct log_growth older, newer;
 	struct kv_batch *batch;
 	struct log_bulk *chunks;
 	struct message_list held; /* in the batch, not posted back yet */

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ROW_OVERHEAD_BYTES = 32 }; /* about, for its key and header */
-
 struct size_step {
 	log_seq last;
 	uint64_t total_bytes; /* the running total, including that entry */
@@ -43,7 +41,7 @@ void log_sizes_add(struct log_sizes *s, log_seq seq, size_t value_bytes)
 	if (s->count == 0 || total - total_of_steps(s, s->count - 1) >= LOG_SIZES_STEP_BYTES)
 		s->steps = mem_resize(s->steps, ++s->count, sizeof(s->steps[0]));
 	s->steps[s->count - 1] =
-		(struct size_step){ seq, total + value_bytes + ROW_OVERHEAD_BYTES };
+		(struct size_step){ seq, total + value_bytes + LOG_ROW_OVERHEAD_BYTES };
 }
 
 void log_sizes_cut(struct log_sizes *s, log_seq last)

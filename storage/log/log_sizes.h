@@ -10,6 +10,7 @@
 #include <stddef.h>
 
 enum { LOG_SIZES_STEP_BYTES = 16 * 1024 };
+enum { LOG_ROW_OVERHEAD_BYTES = 32 }; /* about, for its key and header */
 
 /* Of one partition. {0} is an empty log. */
 struct log_sizes {

@@ -301,10 +301,13 @@ static void review_if_due(struct log *l)
 	if (l->held.count > 0 || now - l->reviewed_ms < REVIEW_MILLISECONDS)
 		return;
 	l->reviewed_ms = now;
-	if (log_budget_review(l, log_budget_bounds(l)))
+	const struct log_cost bounds = log_budget_bounds(l);
+
+	if (log_budget_review(l, bounds))
 		log_warn("retained-log is exceeded; no restore can reach a moment between the last "
 			 "backup and the next",
-			 LOG_STR("hint", "back up more often, or raise retained-log"));
+			 LOG_STR("hint", "back up more often, or raise the retained-log options"));
+	log_budget_forecast(l, bounds, now);
 }
 
 /* Returns how long the writer may sleep if no write arrives. */

@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -28,7 +29,7 @@ from lib.server import Admin, with_hooks
 from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
                           recorded_epochs, run_command, standby_port)
 from lib.waiting import let_time_pass, wait_until
-from tidemark.standby.report import unreadable_lines
+from tidemark.standby.report import absence_text, combined, unreadable_lines
 
 pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
@@ -565,6 +566,56 @@ def test_only_the_partition_that_exceeds_the_budget_needs_a_snapshot(make_site, 
     expected = inboxes(main.connect)
     take_over(standby, "switch")
     assert inboxes(standby.connect) == expected
+
+
+@pytest.mark.local_bodies("measures the log")
+def test_status_names_the_limit_of_an_absence_and_a_reload_changes_it(main, standby):
+    def absence_with(options, limit):
+        main.extra = usual + "retained-log: 50\n" + options
+        main.write_config()
+        main.signal(signal.SIGHUP)
+        wait_until(lambda: (main.status()["max_absence"] or {}).get("limit") == limit, step=0.2)
+        return main.status()["max_absence"]
+    usual = main.extra
+    assert standby.stop() == 0
+    store(main, "ann", *[25000] * 20)
+    absence_with("retained-log-size: 64M\n", "retained-log-size")
+    absence = absence_with("retained-log-size: 256G\nretained-log-entries: 10000\n",
+                           "retained-log-entries")
+    assert absence["node"] == 1 and absence["seconds"] > 0
+    assert main.admin.metrics()["tidemark_standby_max_absence_seconds"] > 0
+    for words in ["status"], ["standby", "status"]:
+        assert re.search(r"may be absent for \d+ \w+ at the current rate \(retained-log-entries on",
+                         run_command(main.admin, *words).stderr)
+
+
+def test_the_node_with_the_shortest_log_limits_the_absence():
+    pages = [{"lag_ms": lag, "max_absence": {"seconds": seconds, "limit": "retained-log", "node": n}}
+             for n, lag, seconds in ((1, 5, 90000), (2, 9, 10900))]
+    standby = combined([*pages, {"lag_ms": 7}, {"lag_ms": 8, "max_absence": None}])
+    assert standby["lag_ms"] == 5 and absence_text({"lag_ms": 7}) == ""
+    assert absence_text(standby) == \
+        "may be absent for 3 hours at the current rate (retained-log on node 2)"
+
+
+@pytest.mark.slow
+@pytest.mark.local_bodies("measures the log")
+@pytest.mark.parametrize("size, snapshots", [("64M", 1), ("128M", 0)])
+def test_a_larger_log_spares_the_standby_a_snapshot(make_site, size, snapshots):
+    main = make_site(env={"TIDEMARK_UNFLUSHED_SECONDS": "1"})
+    main.extra += "retained-log: 50\nretained-log-size: %s\nsearch: {index: false}\n" % size
+    main.write_config()
+    add_users(main.start().admin, main.connect)
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    assert standby.stop() == 0
+    store(main, "ann", *[25000] * 3000)
+    if snapshots:
+        main.wait_log("the standby will copy whole partitions", 300)
+    else:
+        let_time_pass(6, "the log of the last seconds is retained in any case")
+    standby.start().wait_synced()
+    assert "".join(standby.logs).count("snapshot installed") == snapshots
 
 
 @pytest.mark.slow

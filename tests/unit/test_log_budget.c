@@ -10,7 +10,7 @@
 enum { PARTITIONS = 3, VERSION = 7 };
 enum { IN_ROW = 20000, IN_FILE = MESSAGE_CHUNK_BYTES }; /* bytes of a chunk */
 
-static const struct log_cost plenty = { UINT64_MAX, LOG_BUDGET_ROW_BYTES, LOG_BUDGET_ENTRIES };
+static const struct log_cost plenty = { UINT64_MAX, UINT64_MAX, UINT64_MAX };
 
 static void write_now(struct node *n, struct log_write w)
 {
@@ -191,6 +191,41 @@ START_TEST(small_entries_share_a_step)
 }
 END_TEST
 
+static void assert_reach(struct node *n, struct log_cost bounds, uint64_t now_seconds,
+			 enum log_bound bound, double seconds)
+{
+	log_budget_forecast(n->log, bounds, now_seconds * 1000);
+	const struct log_reach reach = log_budget_reach(n->log);
+
+	ck_assert_int_eq(reach.bound, bound);
+	ck_assert_double_eq_tol(reach.seconds, seconds, seconds / 50 + 1);
+}
+
+START_TEST(the_reach_follows_from_the_recent_growth_and_the_first_bound)
+{
+	struct node n = { .dir = dir_make() };
+	const struct log_cost bounds = { UINT64_C(210) * (IN_ROW + IN_FILE), 300 * IN_ROW, 800 };
+	struct log_cost other = bounds;
+
+	node_open(&n, PARTITIONS);
+	log_budget_set(n.log, (struct log_budget){ 5, bounds.row_bytes, bounds.entries });
+	ck_assert_uint_eq(log_budget_bounds(n.log).row_bytes, bounds.row_bytes);
+	ck_assert_uint_eq(log_budget_bounds(n.log).entries, bounds.entries);
+	assert_reach(&n, bounds, 1, LOG_BOUND_NONE, 0);
+	append_chunks(&n, 0, 1, IN_ROW);
+	append_chunks(&n, 1, 1, IN_FILE);
+	assert_reach(&n, bounds, 11, LOG_BOUND_DISK, 2000);
+	other.disk_bytes *= 10;
+	assert_reach(&n, other, 11, LOG_BOUND_ROWS, 3000);
+	other.row_bytes *= 10;
+	assert_reach(&n, other, 11, LOG_BOUND_ENTRIES, 4000);
+	assert_reach(&n, other, 301, LOG_BOUND_ENTRIES, 120000);
+	assert_reach(&n, other, 601, LOG_BOUND_NONE, 0);
+	node_close(&n);
+	dir_remove(&n.dir);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("log_budget");
@@ -202,6 +237,7 @@ int main(void)
 	tcase_add_test(t, a_hold_is_measured_by_itself);
 	tcase_add_test(t, a_delayed_truncation_resumes_when_the_hold_is_over);
 	tcase_add_test(t, small_entries_share_a_step);
+	tcase_add_test(t, the_reach_follows_from_the_recent_growth_and_the_first_bound);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 

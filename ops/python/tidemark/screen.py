@@ -7,7 +7,7 @@ from typing import Any
 from tidemark.cluster_state import WHY_MAX, Cluster
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
-from tidemark.standby.report import is_site_retired, summary
+from tidemark.standby.report import absence_text, is_site_retired, summary
 from tidemark.terminal import Terminal, clean, size_text, time_text
 from tidemark.troubles import Trouble, line_of
 
@@ -129,7 +129,8 @@ def lines_of_standby(status: dict[str, Any]) -> list[str]:
     """A retired site has only its standby's last report from before the switch."""
     if "standby" not in status or is_site_retired(status):
         return []
-    return ["  standby: " + summary(status["standby"])]
+    absence = absence_text(status["standby"])
+    return ["  standby: " + summary(status["standby"])] + [" " * 11 + absence] * bool(absence)
 
 
 def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,

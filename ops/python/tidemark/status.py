@@ -22,7 +22,7 @@ from tidemark.options import Display
 from tidemark.output import REPORTED, print_result, wants_text
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
-from tidemark.standby.report import is_site_retired
+from tidemark.standby.report import combined, is_site_retired
 from tidemark.terminal import Terminal
 from tidemark.troubles import (Trouble, abandoned_of, backups_of, encryption_of, reported_problems,
                                soon_of, trouble_of, troubles_of, undiagnosed, upgrade_of)
@@ -56,7 +56,7 @@ class Look:
                                  os.environ.get("ME", "ops/node"), source.place)
         standbys = [page["standby"] for page in self.cluster.said.values() if "standby" in page]
         if standbys:
-            self.status["standby"] = min(standbys, key=lambda standby: int(standby["lag_ms"]))
+            self.status["standby"] = combined(standbys)
         self.admins = {n["id"]: n["admin"] for n in self.status["nodes"]
                        if "admin" in n and n.get("state", "up") not in ("down", "paused")}
 

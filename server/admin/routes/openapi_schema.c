@@ -440,7 +440,12 @@ static const struct named {
 	  "incomplete. `copying` counts the partitions that need a snapshot.",
 	  "state*:none|invited|copying|following|disconnected|diverged "
 	  "main_site:active|stopped|retired lag_ms:integer synced_ms:integer? copying:integer "
-	  "damaged:integer problem:string warning:string" },
+	  "damaged:integer problem:string warning:string max_absence:StandbyAbsence?" },
+	{ "StandbyAbsence",
+	  "At the current rate of changes, the option `limit` lets this node retain its log for an "
+	  "absent standby for `seconds`. It is null while nothing changes.",
+	  "seconds*:integer limit*:retained-log|retained-log-size|retained-log-entries "
+	  "node*:integer" },
 	{ "NodeErasure",
 	  "`activity` describes for people what the node is doing or waiting for. A node that is "
 	  "not `reached` has not confirmed the erasure.",

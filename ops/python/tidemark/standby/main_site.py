@@ -10,7 +10,7 @@ from tidemark.messages import say
 from tidemark.node.init import full_name
 from tidemark.node.shared_sections import shared_text
 from tidemark.output import REPORTED, print_result
-from tidemark.standby.report import is_healthy, summary
+from tidemark.standby.report import absence_text, is_healthy, summary
 from tidemark.status import WRONG
 
 
@@ -22,6 +22,8 @@ def show_status(admin: Admin, is_quiet: bool) -> int:
     standby = admin.get("/standby")
     if not is_quiet:
         say(summary(standby))
+        if absence := absence_text(standby):
+            say("the standby " + absence)
     print_result(standby, REPORTED)
     return 0 if is_healthy(standby) else WRONG
 

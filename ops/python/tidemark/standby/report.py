@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from tidemark.admin import Json
 from tidemark.backup.audit import place_text
 from tidemark.messages import counted
-from tidemark.terminal import clean
+from tidemark.terminal import clean, duration_text
 
 LAG_WARNING_MS = 60000
 MESSAGES_SHOWN = 20
+YEAR_SECONDS = 365 * 86400
 
 
 def moment(ms: int) -> str:
@@ -36,6 +37,27 @@ def summary(standby: Json) -> str:
     if standby["main_site"] != "active":
         parts.append("the main site is " + standby["main_site"])
     return clean("; ".join(filter(None, [*parts, standby["problem"], standby.get("warning")])))
+
+
+def combined(pages: list[Json]) -> Json:
+    """Returns the newest of the nodes' pages, with the shortest absence that any node allows."""
+    standby = min(pages, key=lambda page: int(page["lag_ms"]))
+    absences = [page["max_absence"] for page in pages if page.get("max_absence")]
+    if not absences:
+        return standby
+    return {**standby, "max_absence": min(absences, key=lambda absence: int(absence["seconds"]))}
+
+
+def absence_text(standby: Json) -> str:
+    """Returns an empty string if the page does not say, as that of an earlier release."""
+    if "max_absence" not in standby:
+        return ""
+    absence = standby["max_absence"]
+    if absence is None:
+        return "may be absent indefinitely while nothing changes"
+    return "may be absent for %s at the current rate (%s on node %d)" % (
+        "over a year" if absence["seconds"] > YEAR_SECONDS else duration_text(absence["seconds"]),
+        clean(absence["limit"]), absence["node"])
 
 
 def unreadable_lines(result: Json) -> Iterator[str]:
