@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A request to the disk costs more CPU time than the checksum of a chunk, so neighbors share one. */
+/* A request to the disk costs more CPU time than a chunk's checksum, so neighbors share one. */
 enum { RUN_BYTES = 1 << 20, RUN_GAP_BYTES = 128 * 1024 };
 
 void bulk_enter(struct bulk *b, struct bulk_reader *r)

@@ -115,7 +115,8 @@ class Taking:
             if bad is not None:
                 with open(self.share.file_path(bad.file), "rb") as f:
                     shutil.copyfileobj(f, made)
-            with open(self.share.file_path(old.file), "rb") as f:
+            # After an error, the result fails its verification.
+            with suppress(OSError), open(self.share.file_path(old.file), "rb") as f:
                 for at, size in self.findings.gaps[name]:
                     made.seek(at)
                     made.write(os.pread(f.fileno(), size, at))
