@@ -590,8 +590,8 @@ def test_status_names_the_limit_of_an_absence_and_a_reload_changes_it(main, stan
 
 
 def test_the_node_with_the_shortest_log_limits_the_absence():
-    pages = [{"lag_ms": lag, "max_absence": {"seconds": seconds, "limit": "retained-log", "node": n}}
-             for n, lag, seconds in ((1, 5, 90000), (2, 9, 10900))]
+    pages = [{"lag_ms": lag, "max_absence": {"seconds": most, "limit": "retained-log", "node": n}}
+             for n, lag, most in ((1, 5, 90000), (2, 9, 10900))]
     standby = combined([*pages, {"lag_ms": 7}, {"lag_ms": 8, "max_absence": None}])
     assert standby["lag_ms"] == 5 and absence_text({"lag_ms": 7}) == ""
     assert absence_text(standby) == \

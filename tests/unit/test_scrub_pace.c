@@ -4,7 +4,8 @@
 #include <check.h>
 
 #define TOTAL_BYTES (UINT64_C(16) << 40)
-enum { DAY = 86400, PIECE_BYTES = 1 << 30, START = 1700000000 };
+#define DAY         INT64_C(86400)
+enum { PIECE_BYTES = 1 << 30, START = 1700000000 };
 
 static const struct scrub_limits fixed = { UINT64_C(14000) * DAY, 64 << 20, 5 };
 static const struct scrub_limits automatic = { UINT64_C(14000) * DAY, 64 << 20, 0 };
