@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from typing import BinaryIO
+from typing import BinaryIO, cast
 
 from tidemark.admin import Json
 from tidemark.backup import checksums, cold_stores
@@ -29,6 +29,8 @@ from tidemark.backup.words import size_text
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, say
 from tidemark.progress import Progress
+
+NO_STAMP = [0, 0]  # that of no file on the server
 
 
 class Taking:
@@ -123,7 +125,7 @@ class Taking:
             size = made.seek(0, os.SEEK_END)
             made.seek(0)
             self.progress.done += size
-            return self.share.put(made, size, [0, 0])  # no file of the server has this stamp
+            return self.share.put(cast(BinaryIO, made), size, NO_STAMP)
 
     def verify(self, files: dict[str, Content]) -> dict[str, str]:
         """Verifies the new data, and returns the verdicts of the files that did not pass."""
