@@ -49,8 +49,10 @@ def test_the_defaults_are_those_of_node_init(tmp_path):
         assert option.upper().replace("-", "_") + "=true" in from_manual(">>.env")
     with open(ROOT + "/ops/containers/options.env") as f:  # A new image must not change these.
         variables = f.read().splitlines()
-    for option, value in wanted.pop("memory").items():
-        assert "TIDEMARKD_MEMORY_%s=%s" % (option.upper().replace("-", "_"), value) in variables
+    for section in "memory", "scrub":
+        for option, value in wanted.pop(section).items():
+            name = "%s_%s" % (section, option.replace("-", "_"))
+            assert "TIDEMARKD_%s=%s" % (name.upper(), value) in variables
     mechanisms = ",".join(wanted["auth"].pop("mechanisms"))
     for name in "image/start-node", "chart/values.yaml":
         with open(ROOT + "/ops/containers/" + name) as f:

@@ -44,6 +44,7 @@ allow:
 #   TIDEMARKD_MEMORY_PAGES: auto
 #   TIDEMARKD_MEMORY_BLOCK_CACHE: auto
 #   TIDEMARKD_MEMORY_OPEN_FILES: auto
+#   TIDEMARKD_SCRUB_CPU_PERCENT: auto
 #   TIDEMARKD_CLUSTER_SNAPSHOT_BANDWIDTH: auto
 env: {}
 # For backups, and for options that name files.
