@@ -264,7 +264,7 @@ room(replication/packer USES replication/partition replication/router storage/ob
 room(replication USES replication/packer storage/packer replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot replication/partition replication/router
 	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read
-	storage/scrub)
+	storage/scrub storage/bodies storage/indexer)
 room(server/net USES server/config)
 room(server/users)
 room(server/front USES replication/router)

@@ -317,7 +317,8 @@ static int write_meta(struct talk *t, unsigned partitions, struct buf *why)
 		.kind = COORDINATOR_ROW_META,
 		.meta = { .partitions = partitions,
 			  .protocol = peer_protocol(),
-			  .keys = t->setup->options->key_generation },
+			  .keys = t->setup->options->key_generation,
+			  .by_size = protocol_has(peer_protocol(), FEATURE_DISKS) },
 	};
 	int rc = write_row(t, &row, why);
 

@@ -175,6 +175,7 @@ static const struct router_door door = {
 	.signed_out = router_signed_out,
 	.configuration = node_cluster_note,
 	.is_removed = node_cluster_is_removed,
+	.disk_report = node_placer_on_report,
 };
 
 int node_attach(struct node *n, struct loop *const *loops, unsigned count,
@@ -361,6 +362,7 @@ void node_close(struct node **nn)
 	scrubber_stop(n->scrubber);
 	packer_stop(n->packer);
 	pack_probes_free(&n->pack_probes);
+	node_placer_stop(n);
 	node_cluster_stop(n);
 	disk_probe_stop(&n->disk_probe);
 	workpool_close(&n->readers);

@@ -1,9 +1,11 @@
 #include "replication/node_placer.h"
 
+#include "replication/disk_gauge.h"
 #include "replication/node.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/place_carry.h"
+#include "replication/transport/heartbeat.h"
 #include "replication/transport/lane_health.h"
 #include "replication/transport/link_health.h"
 #include "replication/transport/transport.h"
@@ -11,6 +13,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/kv/room.h"
 
 #include <string.h>
 
@@ -18,6 +21,7 @@ struct node_placer {
 	struct node *node;
 	struct placer *placer;
 	struct loop_timer *tick;
+	struct disk_gauge *gauge;
 	bool is_impaired;          /* it does not stand for election meanwhile */
 	_Atomic bool has_resigned; /* permanently */
 };
@@ -81,6 +85,56 @@ static unsigned leader_penalty(void *data, node_id node)
 	return link_health_leader_penalty(peers_heartbeat(n->peers), node);
 }
 
+/* ---- disks ---- */
+
+static bool is_scarce(void *data, node_id node)
+{
+	const struct node *n = ((struct node_placer *)data)->node;
+
+	if (node.v == n->db->identity.node)
+		return db_is_short(n->db) || room_is_scarce(n->db->room);
+	return heartbeat_peer_is_scarce(peers_heartbeat(n->peers), node);
+}
+
+/* Partition 0 belongs to loop 0 on every node. */
+static void send_report(void *data, node_id to, const struct disk_report *r)
+{
+	struct node *n = ((struct node_placer *)data)->node;
+	struct buf bytes = { 0 };
+
+	disk_report_put(&bytes, r);
+	struct transport_message *m = transport_message_new(bytes.bytes);
+
+	memcpy(m->at, bytes.at, bytes.bytes);
+	buf_free(&bytes);
+	m->node = to;
+	m->target = TO_PARTITION;
+	m->to = 0;
+	m->kind = PEER_DISK;
+	if (loop_send(n->loops[0], transport_inbox(peers_transport(n->peers), LANE_CONTROL, m),
+		      &m->message) != OK)
+		transport_message_free(m);
+}
+
+void node_placer_on_report(struct node *n, const struct transport_message *m)
+{
+	struct disk_report *r = NULL;
+
+	if (n->placer != NULL && m->to == 0 &&
+	    disk_report_take(span_of(m->at, m->bytes), n->partition_count, &r) == OK)
+		placer_on_disk(n->placer->placer, m->node, &r);
+}
+
+static void take_own_report(struct node_placer *p)
+{
+	struct disk_report *r = disk_gauge_take(p->gauge);
+
+	if (r == NULL)
+		return;
+	atomic_store(&p->node->was_short_of_space, r->was_short);
+	placer_on_disk(p->placer, (node_id){ p->node->db->identity.node }, &r);
+}
+
 /* ---- life ---- */
 
 /* G10: the orders of a node with blocked lanes may not arrive. */
@@ -99,6 +153,7 @@ static void tick(void *data)
 	struct node_placer *p = data;
 
 	update_candidacy(p);
+	take_own_report(p);
 	placer_tick(p->placer, loop_now_ms(p->node->loops[0]));
 }
 
@@ -116,6 +171,8 @@ void node_placer_open(struct node *n)
 		.silent_since_ms = silent_since_ms,
 		.is_impaired = is_impaired,
 		.leader_penalty = leader_penalty,
+		.is_scarce = is_scarce,
+		.send_report = send_report,
 		.send = send_order,
 		.data = p,
 	};
@@ -124,8 +181,15 @@ void node_placer_open(struct node *n)
 	p->placer = placer_new(&o);
 	p->tick = loop_timer_new(n->loops[0], tick, p);
 	loop_timer_start(p->tick, PLACER_TICK_MILLISECONDS, PLACER_TICK_MILLISECONDS);
+	p->gauge = disk_gauge_start(n->db);
 	n->placer = p;
 	n->coordinator->placer(n->coordinator, true);
+}
+
+void node_placer_stop(struct node *n)
+{
+	if (n->placer != NULL)
+		disk_gauge_stop(n->placer->gauge);
 }
 
 void node_placer_close(struct node *n)
@@ -137,6 +201,7 @@ void node_placer_close(struct node *n)
 	n->placer = NULL;
 	loop_timer_free(&p->tick);
 	placer_free(&p->placer);
+	disk_gauge_free(&p->gauge);
 	free(p);
 }
 

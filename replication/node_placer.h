@@ -8,15 +8,20 @@
 
 struct node;
 struct node_placer;
+struct transport_message;
 
 /* n->peers and n->coordinator are there; sets n->placer. From now on the node stands for placer. */
 void node_placer_open(struct node *n);
+/* Stops measuring the disk, before the db closes. A node without a placer is fine. */
+void node_placer_stop(struct node *n);
 /* Before peers and loops go. A node without one is fine. */
 void node_placer_close(struct node *n);
 
 /* Thread: loop 0. */
 void node_placer_on_event(struct node *n, const struct coordinator_event *e);
 void node_placer_on_news(struct node *n, const struct coordinator_news *news);
+/* Takes a PEER_DISK, which stays the caller's. */
+void node_placer_on_report(struct node *n, const struct transport_message *m);
 /* What it knows, for people; NULL: the node is alone. */
 struct placer *node_placer(const struct node *n);
 

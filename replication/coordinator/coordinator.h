@@ -73,6 +73,7 @@ struct cluster_meta {
 	unsigned protocol;  /* finalized: every node speaks it */
 	unsigned keys;      /* generation of the cluster key that is in use */
 	uint64_t recovered; /* when etcd was last made anew (ms since 1970), rising; 0: never */
+	bool by_size;       /* G4: the nodes have weights; since FEATURE_DISKS */
 };
 
 enum node_state { NODE_MEMBER, NODE_DRAINING, NODE_REMOVED };
@@ -84,6 +85,9 @@ struct node_row {
 	char zone[NODE_ZONE_MAX_BYTES + 1];
 	unsigned protocol;     /* the highest it speaks */
 	enum node_state state; /* what the operator wants of it */
+	/* G4, since FEATURE_DISKS; 0: not set. */
+	uint64_t disk_bytes;   /* as the placer has recorded it */
+	uint64_t weight_bytes; /* the operator's, which replaces that */
 };
 
 /* ---- what is told ---- */
@@ -195,8 +199,8 @@ struct coordinator {
 
 	/* The following: thread: any. */
 
-	/* Write this incarnation into the node's row, and watch that it stays there. The state in
-	 * the row is kept. */
+	/* Write this incarnation into the node's row, and watch that it stays there. The state and
+	 * the weights in the row are kept. */
 	void (*register_node)(struct coordinator *c, const struct node_row *self);
 	/* Compare-and-swap of meta, a node, or (only revision 0) a partition that is not there:
 	 * writes row if the present revision is row->revision. Repeated until it is settled.

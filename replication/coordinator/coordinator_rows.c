@@ -205,6 +205,8 @@ void row_put_meta(struct buf *out, const struct cluster_meta *m)
 	set_number(j, "keys", m->keys);
 	if (m->recovered != 0)
 		set_number(j, "recovered", m->recovered);
+	if (m->by_size && json_object_set_new(j, "by_size", json_true()) < 0)
+		abort();
 	put_json(out, j);
 }
 
@@ -223,6 +225,10 @@ void row_put_node(struct buf *out, const struct node_row *n)
 	set_text(j, "zone", n->zone);
 	set_number(j, "protocol", n->protocol);
 	set_text(j, "state", node_states[n->state]);
+	if (n->disk_bytes != 0)
+		set_number(j, "disk", n->disk_bytes);
+	if (n->weight_bytes != 0)
+		set_number(j, "weight", n->weight_bytes);
 	put_json(out, j);
 }
 
@@ -421,6 +427,7 @@ int row_take_meta(struct span value, struct cluster_meta *ret)
 		    m.partitions > 0 && m.partitions < UINT16_MAX;
 
 	fine = fine && get_text(j, "secret", m.secret, sizeof(m.secret));
+	m.by_size = json_is_true(json_object_get(j, "by_size"));
 	json_decref(j);
 	if (!fine)
 		return ERR_BAD_INPUT;
@@ -450,6 +457,9 @@ int row_take_node(struct span value, struct node_row *ret)
 		    get_text(j, "zone", n.zone, sizeof(n.zone)) &&
 		    get_unsigned(j, "protocol", &n.protocol) && get_state(j, &n.state);
 
+	/* A node whose weight makes no sense is better off without one than unknown. */
+	(void)get_number(j, "disk", INT64_MAX, &n.disk_bytes);
+	(void)get_number(j, "weight", INT64_MAX, &n.weight_bytes);
 	json_decref(j);
 	if (!fine)
 		return ERR_BAD_INPUT;

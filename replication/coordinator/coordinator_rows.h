@@ -1,9 +1,11 @@
 /* coordinator_rows.h: the keys and values that the cluster keeps in etcd. Pure.
  *
  *	/tidemark/<cluster uuid>/meta         {"partitions":256,"protocol":1,"keys":1,
- *	                                       "recovered":1766225687000}, if it ever was
+ *	                                       "recovered":1766225687000}, if it ever was;
+ *	                                       "by_size":true, if nodes have weights
  *	/tidemark/<cluster uuid>/node/3       {"boot":"<32 hex>","address":"10.0.0.3:7000",
- *	                                       "zone":"a","protocol":1,"state":"member"}
+ *	                                       "zone":"a","protocol":1,"state":"member"};
+ *	                                       "disk" and "weight" in bytes, if they are set
  *	/tidemark/<cluster uuid>/part/00017   {"version":5,"leader":1,"followers":[2,3],"learner":4,
  *	                                       "former":[[5,3]],"swap":"1:<boot id>:17"};
  *	                                       "loss":4, or "lossy":true for "loss":5;

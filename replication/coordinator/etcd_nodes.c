@@ -139,6 +139,8 @@ static void got_own_row(struct etcd *e, struct etcd_read *r, const struct etcd_r
 		e->options.succeeds(e->options.data, before.boot);
 	memcpy(reg->boot_before, before.boot, sizeof(reg->boot_before));
 	reg->self.state = before.state;
+	reg->self.disk_bytes = before.disk_bytes;
+	reg->self.weight_bytes = before.weight_bytes;
 	reg->state = REG_WRITING;
 	reg->write.base = rows->rows[0].mod_revision;
 	reg->write.settled = reg_settled;

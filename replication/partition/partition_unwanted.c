@@ -8,6 +8,8 @@
  * then it is taken on again, and gets what is left. If that is too much for its disk, this happens
  * once in PARTITION_UNWANTED_SECONDS.
  *
+ * Nor does a node that is or was short of space (G15) wait as long, once all copies are elsewhere.
+ *
  * Such a copy does not hear of deleted accounts either, so an erasure shortens the wait as well.
  *
  * The replica first checks that the leader has its committed entries (R22) and bodies. */
@@ -81,7 +83,8 @@ void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
 	}
 	if (p->unwanted_ms == 0)
 		p->unwanted_ms = now_ms;
-	bool is_urgent = in_the_way || eraser_awaits_replica(p->owner->node->eraser, p->id);
+	bool is_urgent = in_the_way || atomic_load(&p->owner->node->was_short_of_space) ||
+			 eraser_awaits_replica(p->owner->node->eraser, p->id);
 
 	if (now_ms < p->unwanted_ms + (is_urgent ? short_patience_ms(p) : patience_ms(p)))
 		return;

@@ -30,6 +30,8 @@ enum peer_message_kind {
 	PEER_REPAIR_RESPONSE = 45, /* likewise */
 	/* Since FEATURE_STREAMS. */
 	PEER_STREAM = 46, /* streams.h */
+	/* To nodes that know FEATURE_DISKS. */
+	PEER_DISK = 50, /* disk_report.h; to partition 0 */
 	/* Since FEATURE_BODY_LANE. */
 	PEER_BODY_APPEND = 60, /* body_lane.h; in the bulk lane */
 			       /* 63 is TRANSPORT_PROBE. */

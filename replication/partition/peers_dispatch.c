@@ -49,6 +49,8 @@ static void take_replica_message(const struct owner *o, const struct transport_m
 		snapshot_take(p, m);
 	else if (m->kind == PEER_PLACE)
 		place_take(p, m);
+	else if (m->kind == PEER_DISK)
+		o->node->door->disk_report(o->node, m);
 	else if (m->kind == PEER_SIGN_OUT)
 		sign_out_take(p, m);
 	else if (m->kind == PEER_REJOIN)

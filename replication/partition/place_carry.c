@@ -66,6 +66,19 @@ static bool is_outcast(const struct partition *p, node_id node)
 	return link_health_is_outcast(peers_heartbeat(p->owner->node->peers), node);
 }
 
+/* R4 is about to remove a member with a full disk, so no other one can be spared. */
+static bool has_full_member_besides(const struct partition *p, node_id node)
+{
+	const struct configuration *c = partition_config(p);
+	bool is_full = db_is_short(p->owner->node->db);
+
+	for (unsigned i = 0; !is_full && i < c->follower_count; i++)
+		is_full = c->followers[i].v != node.v &&
+			  heartbeat_peer_is_full(peers_heartbeat(p->owner->node->peers),
+						 c->followers[i]);
+	return is_full;
+}
+
 static void say(const struct partition *p, const char *what, node_id node)
 {
 	log_info(what, LOG_PARTITION(p->id), LOG_U64("peer", node.v),
@@ -83,7 +96,9 @@ static void take_step(struct partition *p, struct place_step s)
 			say(p, "adding learner (placement plan)", s.node);
 		return;
 	case PLACE_LEAVE_OUT:
-		if (partition_leave_out(p, s.node))
+		if ((s.node.v == partition_config(p)->learner.v ||
+		     !has_full_member_besides(p, s.node)) &&
+		    partition_leave_out(p, s.node))
 			say(p, "removing replica (placement plan)", s.node);
 		return;
 	case PLACE_HAND_OVER:

@@ -75,6 +75,7 @@ struct node_cluster_options {
 
 struct notice;
 struct sharing_rules;
+struct transport_message;
 
 struct node_options {
 	struct db_options db;
@@ -116,6 +117,8 @@ struct router_door {
 			      const struct configuration *c);
 	/* Returns whether the operator has removed that node from the cluster. */
 	bool (*is_removed)(const struct node *n, node_id other);
+	/* Another node has reported its disk; thread: loop 0. */
+	void (*disk_report)(struct node *n, const struct transport_message *m);
 };
 
 struct node {
@@ -172,8 +175,9 @@ struct node {
 	_Atomic uint64_t standby_warned_ms;          /* that the log's budget has failed it */
 	_Atomic uint64_t replica_warned_ms;          /* the same for an absent replica */
 	_Atomic bool disk_failure_told;
-	_Atomic bool is_setting_aside; /* R22: a partition is being copied */
-	_Atomic bool is_closing;       /* that copy is to be given up */
+	_Atomic bool was_short_of_space; /* G15: it is, or was lately */
+	_Atomic bool is_setting_aside;   /* R22: a partition is being copied */
+	_Atomic bool is_closing;         /* that copy is to be given up */
 	struct {
 		_Atomic unsigned round; /* of asking the loops */
 		_Atomic unsigned told;  /* of them, in this round */

@@ -1,7 +1,8 @@
 /* place.c: who holds a replica of what (G1 to G4, G6). First everyone keeps what was planned or is
  * held, then what is missing is given to those that have least, then what is too much at one node
  * goes to one that has too little, replicas first that are only planned yet. Among equal choices,
- * both steps prefer a set of nodes that other partitions have (G9). */
+ * both steps prefer a set of nodes that other partitions have (G9). Between them, nodes that are
+ * short of space give replicas away (G15). */
 #include "replication/placement/place.h"
 
 #include "replication/placement/place_private.h"
@@ -28,6 +29,16 @@ bool place_wanted_eq(const struct place_wanted *a, const struct place_wanted *b)
 		if (a->nodes[i].v != b->nodes[i].v)
 			return false;
 	return true;
+}
+
+void place_wanted_add(struct place_wanted *w, node_id node)
+{
+	unsigned at = w->count++;
+
+	assert(w->count <= PLACE_COPIES_MAX);
+	for (; at > 1 && w->nodes[at - 1].v > node.v; at--)
+		w->nodes[at] = w->nodes[at - 1];
+	w->nodes[at] = node;
 }
 
 bool place_holds(const struct configuration *c, node_id node)
@@ -64,7 +75,7 @@ static bool is_usable(const struct place_node *n, bool gone_too)
 }
 
 /* G1. True: there are enough for all copies. */
-static bool find_spots(struct place *a, const struct place_node **nodes, bool gone_too)
+static bool find_spots(struct place *a, bool gone_too)
 {
 	a->spot_count = 0;
 	for (unsigned i = 0; i < a->in->node_count; i++) {
@@ -73,19 +84,19 @@ static bool find_spots(struct place *a, const struct place_node **nodes, bool go
 		if (!is_usable(n, gone_too))
 			continue;
 		assert(a->spot_count == 0 || a->spots[a->spot_count - 1].id.v < n->id.v);
-		nodes[a->spot_count] = n;
-		a->spots[a->spot_count++] = (struct place_spot){ .id = n->id, .seats = NOBODY };
+		a->spots[a->spot_count++] =
+			(struct place_spot){ .id = n->id, .node = n, .seats = NOBODY };
 	}
 	return a->spot_count >= a->in->copies;
 }
 
 /* A zone has no number but the place of its first node. */
-static void find_zones(struct place *a, const struct place_node **nodes)
+static void find_zones(struct place *a)
 {
 	for (unsigned i = 0; i < a->spot_count; i++) {
 		unsigned k = 0;
 
-		while (strcmp(nodes[k]->zone, nodes[i]->zone) != 0)
+		while (strcmp(a->spots[k].node->zone, a->spots[i].node->zone) != 0)
 			k++;
 		a->spots[i].zone = k < i ? a->spots[k].zone : a->zone_count++;
 		a->zones[a->spots[i].zone].spots++;
@@ -129,7 +140,7 @@ static unsigned in_zone(const struct place *a, unsigned p, unsigned zone)
 	return n;
 }
 
-static bool sits_at(const struct place *a, unsigned p, uint32_t spot)
+bool place_sits_at(const struct place *a, unsigned p, uint32_t spot)
 {
 	const struct place_seat *s = place_seats(a, p);
 
@@ -149,6 +160,7 @@ static void sit(struct place *a, uint32_t seat, uint32_t spot)
 		a->seats[n->seats].previous = seat;
 	n->seats = seat;
 	ranking_raise(&a->loads, spot);
+	place_charge(a, seat / PLACE_COPIES_MAX, spot, 1);
 	replica_sets_toggle(&a->sets, seat / PLACE_COPIES_MAX, spot);
 	z->open -= in_zone(a, seat / PLACE_COPIES_MAX, n->zone) == z->per_partition;
 }
@@ -167,15 +179,25 @@ static void leave(struct place *a, uint32_t seat)
 	if (s->next != NOBODY)
 		a->seats[s->next].previous = s->previous;
 	ranking_lower(&a->loads, s->spot);
+	place_charge(a, seat / PLACE_COPIES_MAX, s->spot, -1);
 	replica_sets_toggle(&a->sets, seat / PLACE_COPIES_MAX, s->spot);
 	s->spot = NOBODY;
 }
 
-static bool has_room(const struct place *a, unsigned p, uint32_t spot)
+static unsigned seats_taken(const struct place *a, unsigned p)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < PLACE_COPIES_MAX; i++)
+		n += place_seats(a, p)[i].spot != NOBODY;
+	return n;
+}
+
+static bool may_sit(const struct place *a, unsigned p, uint32_t spot)
 {
 	unsigned z = a->spots[spot].zone;
 
-	return !sits_at(a, p, spot) && in_zone(a, p, z) < a->zones[z].per_partition;
+	return !place_sits_at(a, p, spot) && in_zone(a, p, z) < a->zones[z].per_partition;
 }
 
 static void sit_somewhere(struct place *a, unsigned p, uint32_t spot)
@@ -206,6 +228,17 @@ static enum hold hold_of(const struct place *a, unsigned p, uint32_t spot)
 	return configuration_has_member(c, id) ? HOLDS_FOLLOWER : HOLDS_NOTHING;
 }
 
+/* G14. A node that returns with its copy needs no space. */
+static bool has_space_for(const struct place *a, unsigned p, uint32_t spot)
+{
+	enum hold hold = hold_of(a, p, spot);
+
+	if (a->spots[spot].node->is_scarce)
+		return hold >= HOLDS_FOLLOWER;
+	return hold != HOLDS_NOTHING || place_has_current_copy(a, p, spot) ||
+	       place_fits(a, p, spot, MARGIN_NEEDED);
+}
+
 enum { CANDIDATES_MAX = PLACE_COPIES_MAX + FOLLOWERS_MAX + 2 };
 
 struct candidates {
@@ -213,14 +246,14 @@ struct candidates {
 	uint32_t spots[CANDIDATES_MAX];
 };
 
-static void offer(const struct place *a, struct candidates *c, node_id node)
+static void offer(const struct place *a, unsigned p, struct candidates *c, node_id node)
 {
 	uint32_t spot = place_spot_of(a, node);
 
 	for (unsigned i = 0; i < c->count; i++)
 		if (c->spots[i] == spot)
 			return;
-	if (spot != NOBODY)
+	if (spot != NOBODY && has_space_for(a, p, spot))
 		c->spots[c->count++] = spot;
 }
 
@@ -232,13 +265,13 @@ static void find_candidates(const struct place *a, unsigned p, const struct plac
 
 	ret->count = 0;
 	for (unsigned i = 0; i < before->count; i++)
-		offer(a, ret, before->nodes[i]);
+		offer(a, p, ret, before->nodes[i]);
 	if (ret->count >= a->copies)
 		return;
-	offer(a, ret, c->leader);
+	offer(a, p, ret, c->leader);
 	for (unsigned i = 0; i < c->follower_count; i++)
-		offer(a, ret, c->followers[i]);
-	offer(a, ret, c->learner);
+		offer(a, p, ret, c->followers[i]);
+	offer(a, p, ret, c->learner);
 }
 
 static bool breaks_zone(const struct place *a, const struct candidates *c, unsigned at)
@@ -258,6 +291,13 @@ static bool is_too_much(const struct place *a, const struct candidates *c)
 	return c->count > a->copies;
 }
 
+static bool is_short_of_space(const struct place *a, uint32_t spot)
+{
+	const struct place_node *n = a->spots[spot].node;
+
+	return n->is_scarce || (n->disk != NULL && disk_report_is_short(n->disk));
+}
+
 /* Is x better dropped than y? */
 static bool is_worse(const struct place *a, unsigned p, const struct candidates *c, unsigned x,
 		     unsigned y)
@@ -268,6 +308,8 @@ static bool is_worse(const struct place *a, unsigned p, const struct candidates 
 
 	if (bx != by)
 		return bx;
+	if (is_short_of_space(a, c->spots[x]) != is_short_of_space(a, c->spots[y]))
+		return is_short_of_space(a, c->spots[x]);
 	if (hx == HOLDS_LEADER || hy == HOLDS_LEADER || hx == HOLDS_NOTHING || hy == HOLDS_NOTHING)
 		return hx < hy;
 	return lx != ly ? lx > ly : hx < hy;
@@ -292,10 +334,10 @@ static void keep(struct place *a, const struct place_wanted *before)
 		for (unsigned p = 0; p < a->in->partitions; p++) {
 			struct candidates c;
 
-			if (a->in->configs[p].version == 0)
+			if (a->in->configs[p].version == 0 || seats_taken(a, p) > 0)
 				continue;
 			find_candidates(a, p, &before[p], &c);
-			if (is_too_much(a, &c) != (turn == 1))
+			if (turn == 0 && is_too_much(a, &c))
 				continue;
 			while (is_too_much(a, &c))
 				drop_worst(a, p, &c);
@@ -306,9 +348,52 @@ static void keep(struct place *a, const struct place_wanted *before)
 
 /* ---- what is missing (G2) ---- */
 
-/* The least loaded spot with room gets the replica, unless another one below the fair load forms a
- * more common set. */
-static void fill_one(struct place *a, unsigned p)
+/* Where a replica may go, the best first. From CHOICE_TIGHT on, only a copy that is missing. */
+enum choice {
+	CHOICE_REGULAR,
+	CHOICE_HOLDER, /* keeps what one of the choices below has given it */
+	CHOICE_TIGHT,  /* takes the space for a repair */
+	CHOICE_OTHER_ZONE,
+	CHOICE_OTHER_ZONE_TIGHT,
+	CHOICE_ALL_SCARCE, /* returns to a partition whose leader is no better off (R4) */
+	CHOICES,
+};
+
+static bool lacks_copy(const struct place *a, unsigned p)
+{
+	return a->in->configs[p].follower_count + 1 < a->copies;
+}
+
+static bool has_scarce_leader(const struct place *a, unsigned p)
+{
+	uint32_t leader = place_spot_of(a, a->in->configs[p].leader);
+
+	return leader != NOBODY && a->spots[leader].node->is_scarce;
+}
+
+static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum choice choice)
+{
+	const struct place_node *n = a->spots[spot].node;
+	bool is_holder = hold_of(a, p, spot) != HOLDS_NOTHING;
+	bool may_wait = n->disk != NULL && n->disk->was_short && !is_holder && !lacks_copy(a, p);
+
+	if (place_sits_at(a, p, spot))
+		return false;
+	switch (choice) {
+	case CHOICE_REGULAR: return may_sit(a, p, spot) && !may_wait && has_space_for(a, p, spot);
+	case CHOICE_HOLDER: return is_holder && has_space_for(a, p, spot);
+	case CHOICE_TIGHT: return may_sit(a, p, spot) && place_fits(a, p, spot, MARGIN_LAST_RESORT);
+	case CHOICE_OTHER_ZONE: return has_space_for(a, p, spot);
+	case CHOICE_OTHER_ZONE_TIGHT: return place_fits(a, p, spot, MARGIN_LAST_RESORT);
+	case CHOICE_ALL_SCARCE:
+		return has_scarce_leader(a, p) && (n->disk == NULL || place_has_copy(a, p, spot));
+	case CHOICES: break;
+	}
+	return false;
+}
+
+/* Returns the least loaded spot, unless another one below the fair load forms a more common set. */
+static uint32_t choose(const struct place *a, unsigned p, enum choice choice)
 {
 	uint32_t best = NOBODY;
 	unsigned most = 0, seen = 0;
@@ -319,7 +404,7 @@ static void fill_one(struct place *a, unsigned p)
 		if (best != NOBODY &&
 		    (a->loads.value[spot] >= a->fair_load || seen++ == PLACE_SEARCH_MAX_STEPS))
 			break;
-		if (!has_room(a, p, spot))
+		if (!is_choice(a, p, spot, choice))
 			continue;
 		unsigned same = replica_sets_count(&a->sets, p, NOBODY, spot);
 
@@ -328,26 +413,82 @@ static void fill_one(struct place *a, unsigned p)
 			most = same;
 		}
 	}
-	assert(best != NOBODY); /* bound_zones() left room for all copies */
-	sit_somewhere(a, p, best);
+	return best;
 }
 
+/* Only a lack of space leaves a seat empty, because bound_zones() allows for all copies. */
 static void fill(struct place *a)
 {
-	for (unsigned p = 0; p < a->in->partitions; p++)
-		for (unsigned i = 0; i < a->copies; i++)
-			if (a->in->configs[p].version != 0 && place_seats(a, p)[i].spot == NOBODY)
-				fill_one(a, p);
+	for (unsigned p = 0; p < a->in->partitions; p++) {
+		enum choice end = lacks_copy(a, p) ? CHOICES : CHOICE_TIGHT;
+
+		for (enum choice choice = CHOICE_REGULAR; choice < end;) {
+			if (a->in->configs[p].version == 0 || seats_taken(a, p) == a->copies)
+				break;
+			uint32_t spot = choose(a, p, choice);
+
+			if (spot == NOBODY)
+				choice++;
+			else
+				sit_somewhere(a, p, spot);
+		}
+	}
 }
 
-/* ---- what is too much (G4) ---- */
+/* ---- what a disk cannot hold (G15) ---- */
 
 static bool may_move(const struct place *a, unsigned p, uint32_t from, uint32_t to)
 {
 	if (a->spots[from].zone == a->spots[to].zone)
-		return !sits_at(a, p, to);
-	return has_room(a, p, to);
+		return !place_sits_at(a, p, to);
+	return may_sit(a, p, to);
 }
+
+/* Moves one seat of at least `least_bytes` to the least loaded spot that can take one. Returns what
+ * that frees, or 0. */
+static uint64_t shed_one(struct place *a, uint32_t from, uint64_t least_bytes)
+{
+	for (unsigned i = 0; i < a->spot_count; i++) {
+		uint32_t to = a->loads.order[i];
+
+		if (!place_takes_bytes(a, to, a->smallest_bytes, MARGIN_NEEDED))
+			continue;
+		for (uint32_t s = a->spots[from].seats; s != NOBODY; s = a->seats[s].next) {
+			unsigned p = s / PLACE_COPIES_MAX;
+
+			if (!may_move(a, p, from, to) ||
+			    place_local_bytes(a, p, from) < least_bytes ||
+			    !place_fits(a, p, to, MARGIN_NEEDED))
+				continue;
+			leave(a, s);
+			sit(a, s, to);
+			return place_local_bytes(a, p, from);
+		}
+	}
+	return 0;
+}
+
+static void shed_from(struct place *a, uint32_t from, uint64_t least_bytes)
+{
+	for (uint64_t excess = place_excess_bytes(a, from); excess > 0;) {
+		uint64_t freed = shed_one(a, from, least_bytes);
+
+		excess = freed == 0 || freed > excess ? 0 : excess - freed;
+	}
+}
+
+/* Large partitions move first, so that fewer do. Tiny ones would free nothing. */
+static void shed(struct place *a)
+{
+	uint64_t mean_bytes = a->all_bytes / a->in->partitions;
+
+	for (uint32_t spot = 0; spot < a->spot_count; spot++) {
+		shed_from(a, spot, mean_bytes / 2 + 1);
+		shed_from(a, spot, mean_bytes / 16 + 1);
+	}
+}
+
+/* ---- what is too much (G4) ---- */
 
 /* What it means to move a seat. */
 struct move {
@@ -389,7 +530,7 @@ static uint32_t easiest(const struct place *a, uint32_t from, uint32_t to)
 		if (best.seat != NOBODY && seen++ == PLACE_SEARCH_MAX_STEPS)
 			break;
 		if ((best.seat != NOBODY && !may_be_easier(a, &m, &best)) ||
-		    !may_move(a, p, from, to))
+		    !may_move(a, p, from, to) || !place_fits(a, p, to, MARGIN_BALANCE))
 			continue;
 		m.joins = replica_sets_count(&a->sets, p, from, to);
 		m.leaves = replica_sets_count(&a->sets, p, NOBODY, NOBODY);
@@ -405,6 +546,8 @@ static bool relieve(struct place *a, uint32_t to)
 	const struct ranking *r = &a->loads;
 	unsigned zone = a->spots[to].zone;
 
+	if (!place_takes_bytes(a, to, a->smallest_bytes, MARGIN_BALANCE))
+		return false;
 	for (unsigned i = r->count; i-- > 0;) {
 		uint32_t from = r->order[i];
 
@@ -446,6 +589,24 @@ static bool balance_once(struct place *a)
 
 /* ---- the whole ---- */
 
+/* With equal weights, the loads are just the numbers of replicas. */
+static void start_loads(struct place *a, unsigned known)
+{
+	unsigned largest = 0;
+
+	ranking_init(&a->loads, a->spot_count, 2 * a->in->partitions);
+	a->fair_load = known * a->copies / a->spot_count;
+	if (!place_divide(a, known))
+		return;
+	for (unsigned i = 0; i < a->spot_count; i++)
+		largest = a->spots[i].share > largest ? a->spots[i].share : largest;
+	assert(largest <= known);
+	for (unsigned i = 0; i < a->spot_count; i++)
+		for (unsigned k = a->spots[i].share; k < largest; k++)
+			ranking_raise(&a->loads, i);
+	a->fair_load = largest;
+}
+
 static void plan_replicas(struct place *a, const struct place_wanted *before)
 {
 	unsigned seats = a->in->partitions * PLACE_COPIES_MAX, known = 0;
@@ -457,38 +618,95 @@ static void plan_replicas(struct place *a, const struct place_wanted *before)
 		known += a->in->configs[p].version != 0;
 	for (unsigned z = 0; z < a->zone_count; z++)
 		a->zones[z].open = known;
-	ranking_init(&a->loads, a->spot_count, a->in->partitions);
+	start_loads(a, known);
 	replica_sets_init(&a->sets, a->in->partitions);
-	a->fair_load = known * a->copies / a->spot_count;
 	keep(a, before);
 	fill(a);
+	shed(a);
 	while (balance_once(a))
 		;
 }
 
+/* G5: takes the seats of nearly full nodes out of the choice of leaders, if others remain. */
+static void withhold_scarce(struct place *a, unsigned p, struct place_wanted *withheld)
+{
+	const struct place_seat *s = place_seats(a, p);
+	bool has_other = false;
+
+	for (unsigned i = 0; i < PLACE_COPIES_MAX; i++)
+		has_other |= s[i].spot != NOBODY && !a->spots[s[i].spot].node->is_scarce;
+	for (unsigned i = 0; has_other && i < PLACE_COPIES_MAX; i++)
+		if (s[i].spot != NOBODY && a->spots[s[i].spot].node->is_scarce) {
+			place_wanted_add(withheld, a->spots[s[i].spot].id);
+			leave(a, p * PLACE_COPIES_MAX + i);
+		}
+}
+
+/* G14: a member without a substitute stays, even on a node that is being drained. */
+static void keep_irreplaceable(const struct place *a, unsigned p, struct place_wanted *w)
+{
+	const struct configuration *c = &a->in->configs[p];
+
+	w->lacks_space = c->version != 0 && w->count < a->copies;
+	for (unsigned i = 0; w->lacks_space && i <= c->follower_count; i++) {
+		node_id member = i == 0 ? c->leader : c->followers[i - 1];
+
+		if (w->count < a->copies && !place_wants(w, member))
+			place_wanted_add(w, member);
+	}
+}
+
+void place_open(struct place *a, const struct place_input *in)
+{
+	assert(in->copies >= 1 && in->copies <= PLACE_COPIES_MAX);
+	*a = (struct place){ .in = in };
+	a->spots = mem_zalloc(in->node_count, sizeof(*a->spots));
+	a->zones = mem_zalloc(in->node_count, sizeof(*a->zones));
+	if (!find_spots(a, false))
+		(void)find_spots(a, true);
+	a->copies = at_most(in->copies, a->spot_count);
+	find_zones(a);
+	bound_zones(a);
+}
+
+void place_make(struct place *a, struct place_wanted *plan)
+{
+	unsigned partitions = a->in->partitions;
+
+	place_measure(a);
+	if (a->copies == 0) {
+		memset(plan, 0, partitions * sizeof(*plan));
+		return;
+	}
+	struct place_wanted *withheld = mem_zalloc(partitions, sizeof(*withheld));
+
+	plan_replicas(a, plan);
+	for (unsigned p = 0; p < partitions; p++)
+		withhold_scarce(a, p, &withheld[p]);
+	place_leaders(a, plan);
+	for (unsigned p = 0; p < partitions; p++) {
+		for (unsigned i = 0; i < withheld[p].count; i++)
+			place_wanted_add(&plan[p], withheld[p].nodes[i]);
+		keep_irreplaceable(a, p, &plan[p]);
+	}
+	free(withheld);
+}
+
+void place_close(struct place *a)
+{
+	ranking_free(&a->loads);
+	replica_sets_free(&a->sets);
+	free(a->sizes);
+	free(a->seats);
+	free(a->zones);
+	free(a->spots);
+}
+
 void place_plan(const struct place_input *in, struct place_wanted *plan)
 {
-	struct place a = { .in = in };
-	const struct place_node **nodes = mem_zalloc(in->node_count, sizeof(const void *));
+	struct place a;
 
-	assert(in->copies >= 1 && in->copies <= PLACE_COPIES_MAX);
-	a.spots = mem_zalloc(in->node_count, sizeof(*a.spots));
-	a.zones = mem_zalloc(in->node_count, sizeof(*a.zones));
-	if (!find_spots(&a, nodes, false))
-		(void)find_spots(&a, nodes, true);
-	a.copies = at_most(in->copies, a.spot_count);
-	find_zones(&a, nodes);
-	if (a.copies > 0) {
-		bound_zones(&a);
-		plan_replicas(&a, plan);
-		place_leaders(&a, plan);
-	} else {
-		memset(plan, 0, in->partitions * sizeof(*plan));
-	}
-	ranking_free(&a.loads);
-	replica_sets_free(&a.sets);
-	free(a.seats);
-	free(a.zones);
-	free(a.spots);
-	free(nodes);
+	place_open(&a, in);
+	place_make(&a, plan);
+	place_close(&a);
 }

@@ -1,7 +1,8 @@
 /* place.h: which node should hold what. Pure: no clock, no random source; the same input gives the
  * same plan.
  *
- * A plan obeys the rules G1 to G6, in this order, and then G9. G11 moves only leaders.
+ * A plan obeys the rules G1 to G6, in this order, and then G9. G11 moves only leaders. It contains
+ * no replica that does not fit (G14), and relieves the nodes that are short of space (G15).
  *
  * If too few nodes are left for `copies` without those that are gone, these count as there: to
  * leave out who is silent is the leaders' business (R4), the plan only finds a substitute.
@@ -11,6 +12,7 @@
 #define REPLICATION_PLACEMENT_PLACE_H
 
 #include "replication/coordinator/coordinator.h"
+#include "replication/placement/disk_report.h"
 
 enum { PLACE_COPIES_MAX = FOLLOWERS_MAX };
 
@@ -18,13 +20,19 @@ struct place_node {
 	node_id id;
 	const char *zone;
 	enum node_state state;
-	bool gone; /* silent for so long that a substitute is wanted */
+	bool gone;                      /* silent for so long that a substitute is wanted */
+	bool is_scarce;                 /* its disk is nearly full (room.h) */
+	bool is_unmeasured;             /* its first report is still expected, so G4 adds nothing */
+	uint64_t weight;                /* G4; 0: the average of the others */
+	const struct disk_report *disk; /* NULL: unknown, so everything fits unless it is scarce */
 };
 
 /* Who should hold one partition. */
 struct place_wanted {
 	unsigned count;                  /* 0: nothing is known of the partition */
 	node_id nodes[PLACE_COPIES_MAX]; /* the preferred leader first, the others by rising id */
+	/* A replica fits on no node. Its place is empty, or a member that should leave keeps it. */
+	bool lacks_space;
 };
 
 struct place_input {
@@ -34,6 +42,7 @@ struct place_input {
 	unsigned partitions;
 	unsigned copies; /* 1 .. PLACE_COPIES_MAX */
 	unsigned loops;  /* of each node; 0 counts as 1 */
+	bool by_weight;  /* otherwise all nodes weigh the same */
 };
 
 /* `plan` has in->partitions places, and holds what was planned before: so a node that is away for a

@@ -65,7 +65,8 @@ static void give_to_least(struct leaders *l, unsigned p)
 		if (s[i].spot != NOBODY &&
 		    (least == NOBODY || l->counts.value[s[i].spot] < l->counts.value[least]))
 			least = s[i].spot;
-	give(l, p, least);
+	if (least != NOBODY)
+		give(l, p, least);
 }
 
 static void keep(struct leaders *l, const struct place_wanted *before)
@@ -191,7 +192,6 @@ static void balance(struct leaders *l)
 
 /* ---- the whole ---- */
 
-/* The others by rising id. */
 static void write_one(const struct leaders *l, unsigned p, struct place_wanted *w)
 {
 	const struct place_seat *s = place_seats(l->a, p);
@@ -199,16 +199,10 @@ static void write_one(const struct leaders *l, unsigned p, struct place_wanted *
 	*w = (struct place_wanted){ 0 };
 	if (l->leader[p] == NOBODY)
 		return;
-	w->nodes[w->count++] = l->a->spots[l->leader[p]].id;
-	for (unsigned i = 0; i < PLACE_COPIES_MAX; i++) {
-		if (s[i].spot == NOBODY || s[i].spot == l->leader[p])
-			continue;
-		unsigned at = w->count++;
-
-		for (; at > 1 && w->nodes[at - 1].v > l->a->spots[s[i].spot].id.v; at--)
-			w->nodes[at] = w->nodes[at - 1];
-		w->nodes[at] = l->a->spots[s[i].spot].id;
-	}
+	place_wanted_add(w, l->a->spots[l->leader[p]].id);
+	for (unsigned i = 0; i < PLACE_COPIES_MAX; i++)
+		if (s[i].spot != NOBODY && s[i].spot != l->leader[p])
+			place_wanted_add(w, l->a->spots[s[i].spot].id);
 }
 
 void place_leaders(const struct place *a, struct place_wanted *plan)

@@ -1,6 +1,6 @@
 /* placer.c: what is known of nodes and partitions; the plan; the orders.
  *
- * A plan is made when a node has come, gone or changed, at most once a second. In each tick the
+ * A plan is made when a node or its disk has changed, at most once a second. In each tick the
  * placer looks through the partitions that are not as planned, and sends orders to their leaders,
  * as long as not too many move at a time. What came of an order stands in the news, so the next one
  * follows within a tick. An order of which nothing comes is repeated, more and more rarely. */
@@ -40,6 +40,8 @@ void placer_free(struct placer **pp)
 	if (p == NULL)
 		return;
 	placer_wish_end_all(p);
+	for (unsigned i = 0; i < p->node_count; i++)
+		free(p->nodes[i].disk);
 	free(p->nodes);
 	free(p->configs);
 	free(p->plan);
@@ -124,6 +126,7 @@ static void look_at(struct placer *p, struct known_node *n)
 static bool means_the_same(const struct node_row *a, const struct node_row *b)
 {
 	return a->state == b->state && strcmp(a->zone, b->zone) == 0 &&
+	       a->disk_bytes == b->disk_bytes && a->weight_bytes == b->weight_bytes &&
 	       (a->boot[0] == '\0') == (b->boot[0] == '\0');
 }
 
@@ -131,6 +134,8 @@ static void on_meta(struct placer *p, const struct coordinator_row *row, bool wr
 {
 	if (written && row->revision <= p->meta_revision)
 		return;
+	if (p->meta.by_size != row->meta.by_size)
+		p->stale = true;
 	p->meta = row->meta;
 	p->meta_revision = row->revision;
 }
@@ -155,7 +160,7 @@ static void on_node(struct placer *p, const struct coordinator_row *row, bool wr
 		p->stale = true;
 	if (strcmp(n->row.boot, row->node.boot) != 0) {
 		n->anew = true;
-		n->boot_ms = 0;
+		n->boot_ms = n->next_report_ms = 0;
 	}
 	n->row = row->node;
 	n->revision = row->revision;
@@ -239,6 +244,18 @@ static enum node_state state_of(const struct placer *p, const struct known_node 
 	return n->row.state;
 }
 
+struct place_node placer_describe(const struct placer *p, const struct known_node *n)
+{
+	return (struct place_node){ .id = n->row.id,
+				    .zone = n->row.zone,
+				    .state = state_of(p, n),
+				    .gone = n->gone,
+				    .is_scarce = n->is_scarce,
+				    .is_unmeasured = n->is_unmeasured,
+				    .weight = placer_weight_of(&n->row, n->disk),
+				    .disk = n->disk };
+}
+
 static void make_plan(struct placer *p)
 {
 	struct place_node *nodes = mem_zalloc(p->node_count, sizeof(*nodes));
@@ -249,14 +266,14 @@ static void make_plan(struct placer *p)
 		.partitions = p->options.partitions,
 		.copies = p->options.copies,
 		.loops = p->options.loops,
+		.by_weight = p->meta.by_size,
 	};
 
 	for (unsigned i = 0; i < p->node_count; i++)
-		nodes[i] = (struct place_node){ p->nodes[i].row.id, p->nodes[i].row.zone,
-						state_of(p, &p->nodes[i]), p->nodes[i].gone };
+		nodes[i] = placer_describe(p, &p->nodes[i]);
 	place_plan(&in, p->plan);
 	free(nodes);
-	p->stale = false;
+	p->stale = p->has_new_reports = false;
 	p->planned_ms = p->now_ms;
 }
 
@@ -296,7 +313,8 @@ static void make_order(const struct placer *p, unsigned id, struct place_order *
 		const struct known_node *n = placer_find(p, w->nodes[i]);
 
 		o->wanted[i].node = w->nodes[i];
-		o->wanted[i].ready = n != NULL && n->away_ms == 0 && placer_is_here(p, n);
+		o->wanted[i].ready = n != NULL && n->away_ms == 0 && placer_is_here(p, n) &&
+				     (!n->is_unmeasured || place_holds(&p->configs[id], n->row.id));
 	}
 }
 
@@ -449,9 +467,11 @@ void placer_tick(struct placer *p, uint64_t now_ms)
 	for (unsigned i = 0; i < p->node_count; i++)
 		look_at(p, &p->nodes[i]);
 	placer_wish_tick(p);
+	placer_disks_tick(p);
 	if (!p->elected || !p->complete)
 		return;
-	if (p->stale && (p->planned_ms == 0 || now_ms >= p->planned_ms + PLACER_PLAN_MILLISECONDS))
+	if (p->stale && !placer_awaits_reports(p) &&
+	    (p->planned_ms == 0 || now_ms >= p->planned_ms + PLACER_PLAN_MILLISECONDS))
 		make_plan(p);
 	order_all(p);
 	placer_remove_replaced(p);

@@ -30,6 +30,10 @@ struct placer_options {
 	bool (*is_impaired)(void *data, node_id node);
 	/* Returns the penalty that chooses leaders (G12). May be NULL. */
 	unsigned (*leader_penalty)(void *data, node_id node);
+	/* Returns true if the node says that its disk is nearly full. May be NULL. */
+	bool (*is_scarce)(void *data, node_id node);
+	/* Sends this node's report to another; may get lost. NULL: no reports are expected. */
+	void (*send_report)(void *data, node_id to, const struct disk_report *r);
 	/* To the leader of `p`; may get lost. */
 	void (*send)(void *data, node_id leader, partition_id p, const struct place_order *o);
 	void *data;
@@ -44,10 +48,20 @@ void placer_free(struct placer **p);
 /* What the coordinator tells: all events, the news of loop 0. */
 void placer_on_event(struct placer *p, const struct coordinator_event *e);
 void placer_on_news(struct placer *p, const struct coordinator_news *n);
+/* Takes over the report of a node, which may be this one, and leaves NULL. */
+void placer_on_disk(struct placer *p, node_id node, struct disk_report **report);
 /* Every PLACER_TICK_MILLISECONDS. */
 void placer_tick(struct placer *p, uint64_t now_ms);
 
 /* ---- what the operator wants of a node ---- */
+
+/* G4. Each needs FEATURE_DISKS (ERR_EXISTS). */
+enum placer_weighing {
+	WEIGH_AS_BEFORE,
+	WEIGH_BY_COUNT, /* the cluster, so `node` is 0 */
+	WEIGH_BY_SIZE,  /* likewise */
+	WEIGH_NODE,     /* only in a cluster that weighs by size (ERR_EXISTS) */
+};
 
 struct placer_wish {
 	node_id node;
@@ -60,6 +74,9 @@ struct placer_wish {
 	/* Not 0: nothing of the above is wanted, but that the cluster speaks this protocol from now
 	 * on, which every node must (ERR_EXISTS). */
 	unsigned protocol;
+	/* Any but the first: nothing of the above is wanted either. */
+	enum placer_weighing weighing;
+	uint64_t weight_bytes; /* of WEIGH_NODE; 0: the size of its disk */
 	/* Once: OK, ERR_NOT_FOUND (no such node, or it is removed already), ERR_EXISTS, ERR_BUSY,
 	 * ERR_TIMED_OUT (it may still be done), ERR_UNSUPPORTED (this node is alone), ERR_CLOSED;
 	 * `why` is a line for people, empty for OK. Thread: loop 0's. */

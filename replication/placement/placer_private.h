@@ -15,6 +15,13 @@ struct known_node {
 	bool anew;        /* its row names a new incarnation, which was not heard yet */
 	bool gone;
 	uint64_t next_removal_ms; /* D7: when the removal may be repeated */
+
+	/* placer_disks.c */
+	struct disk_report *disk;      /* its newest; NULL: none has arrived */
+	uint64_t disk_ms;              /* when that arrived */
+	bool is_scarce, is_unmeasured; /* as in struct place_node */
+	uint64_t next_report_ms;       /* of this node's to it */
+	uint64_t next_record_ms;       /* when the write of its disk's size may be repeated */
 };
 
 /* What was done about one partition. */
@@ -43,10 +50,12 @@ struct placer {
 	struct cluster_meta meta;
 	uint64_t meta_revision;
 	bool complete;
+	unsigned next_recipient; /* of this node's report */
 
 	/* The placer's. */
 	bool elected;
 	bool stale; /* the plan: something has changed */
+	bool has_new_reports;
 	uint64_t planned_ms;
 	struct place_wanted *plan;
 	struct progress *progress;
@@ -58,6 +67,16 @@ struct placer {
 /* NULL: there is no such row. */
 struct known_node *placer_find(const struct placer *p, node_id id);
 bool placer_is_here(const struct placer *p, const struct known_node *n);
+
+/* The result points into `n`. */
+struct place_node placer_describe(const struct placer *p, const struct known_node *n);
+
+/* placer_disks.c */
+void placer_disks_tick(struct placer *p);
+/* Returns true while the first report of a node that has just appeared is on its way. */
+bool placer_awaits_reports(const struct placer *p);
+/* Returns 0 if it is unknown. `disk` may be NULL. */
+uint64_t placer_weight_of(const struct node_row *row, const struct disk_report *disk);
 
 /* placer_replace.c */
 bool placer_is_replaced(const struct placer *p, const struct known_node *n);

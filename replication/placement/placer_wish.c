@@ -3,6 +3,7 @@
  * be now. */
 #include "replication/placement/placer_private.h"
 #include "storage/base/err.h"
+#include "storage/base/features.h"
 
 enum { WISH_ATTEMPTS_MAX = 8 };
 
@@ -88,22 +89,48 @@ static int check_protocol(const struct placer *p, const struct placer_wish *w, c
 	return OK;
 }
 
+/* An older node would drop the weights from its row, and plan without them as the placer. */
+static int check_weighing(const struct placer *p, const struct placer_wish *w, const char **why)
+{
+	*why = "the cluster's state is still being loaded; try again";
+	if (!p->complete || p->meta_revision == 0)
+		return ERR_BUSY;
+	*why = "weights need a finalized upgrade; run `tidemark node finalize` first";
+	if (!protocol_has(p->meta.protocol, FEATURE_DISKS))
+		return ERR_EXISTS;
+	if (w->weighing != WEIGH_NODE)
+		return OK;
+	*why = "this cluster gives all nodes the same share; run `tidemark node balance size` "
+	       "first";
+	if (!p->meta.by_size && w->weight_bytes != 0)
+		return ERR_EXISTS;
+	return check_node(p, w, why);
+}
+
 /* The row as it is wanted. False: it is so. */
 static bool want_row(const struct placer *p, const struct placer_wish *w,
 		     struct coordinator_row *row)
 {
 	*row = (struct coordinator_row){ .kind = COORDINATOR_ROW_META };
+	row->revision = p->meta_revision;
+	row->meta = p->meta;
 	if (w->protocol != 0) {
-		row->revision = p->meta_revision;
-		row->meta = p->meta;
 		row->meta.protocol = w->protocol;
 		return p->meta.protocol < w->protocol;
+	}
+	if (w->weighing == WEIGH_BY_COUNT || w->weighing == WEIGH_BY_SIZE) {
+		row->meta.by_size = w->weighing == WEIGH_BY_SIZE;
+		return row->meta.by_size != p->meta.by_size;
 	}
 	const struct known_node *n = placer_find(p, w->node);
 
 	row->kind = COORDINATOR_ROW_NODE;
 	row->revision = n->revision;
 	row->node = n->row;
+	if (w->weighing == WEIGH_NODE) {
+		row->node.weight_bytes = w->weight_bytes;
+		return n->row.weight_bytes != w->weight_bytes;
+	}
 	row->node.state = w->state;
 	return n->row.state != w->state;
 }
@@ -113,8 +140,9 @@ static void attempt(struct placer *p, struct open_wish *w)
 	struct coordinator *c = p->options.coordinator;
 	const char *why = "";
 	struct coordinator_row row;
-	int rc = w->wish.protocol != 0 ? check_protocol(p, &w->wish, &why)
-				       : check_node(p, &w->wish, &why);
+	int rc = w->wish.protocol != 0                 ? check_protocol(p, &w->wish, &why)
+		 : w->wish.weighing != WEIGH_AS_BEFORE ? check_weighing(p, &w->wish, &why)
+						       : check_node(p, &w->wish, &why);
 
 	if (rc != OK) {
 		end(w, rc, why);

@@ -36,12 +36,22 @@ enum admin_wish_kind {
 	ADMIN_WISH_LOST,     /* ... does not run, and never comes back, whatever it held */
 	ADMIN_WISH_ACCEPT,   /* the coordinator was made anew and is right */
 	ADMIN_WISH_FINALIZE, /* what every node speaks may be spoken */
+	ADMIN_WISH_BY_COUNT, /* all nodes hold the same number of replicas */
+	ADMIN_WISH_BY_SIZE,  /* ... or one in proportion to their weights */
+	ADMIN_WISH_WEIGHT,   /* `node` has this weight */
 };
 
 struct admin_wish {
 	enum admin_wish_kind kind;
-	uint32_t node;    /* of the first four */
-	const char *etcd; /* ACCEPT: where it is besides; NULL: nothing was said */
+	uint32_t node;         /* of the first four, and of WEIGHT */
+	uint64_t weight_bytes; /* 0: the size of its disk */
+	const char *etcd;      /* ACCEPT: where it is besides; NULL: nothing was said */
+};
+
+/* A change of which an operator wants to see the moves. */
+struct admin_preview {
+	uint32_t drained; /* 0: no further node */
+	const char *by;   /* "size" or "count"; NULL: as it is */
 };
 
 struct admin_options {
@@ -82,6 +92,9 @@ struct admin_options {
 	 * or NULL: a loop does not answer. */
 	json_t *(*cluster)(void *data);
 	json_t *(*cluster_owner)(void *data, const char *account);
+	/* Returns OK and a Placement for the caller, ERR_NOT_FOUND for an unknown node,
+	 * ERR_UNSUPPORTED without a cluster, or ERR_BUSY. May be NULL. */
+	int (*cluster_plan)(void *data, const struct admin_preview *change, json_t **ret);
 	/* Returns this node's summary (server/status/node_summary.h), which the caller owns. */
 	json_t *(*summary)(void *data);
 	/* 0: the coordinator has it. ERR_NOT_FOUND: no such node; ERR_UNSUPPORTED: no cluster;

@@ -17,6 +17,7 @@
 #include "server/status/cluster_wish.h"
 #include "server/status/node_summary.h"
 #include "server/status/offsite_time.h"
+#include "server/status/placement_json.h"
 #include "server/status/probe_report.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
@@ -164,6 +165,13 @@ static json_t *tell_cluster_owner(void *data, const char *account)
 	return cluster_owner_json(s->node, account);
 }
 
+static int tell_plan(void *data, const struct admin_preview *change, json_t **ret)
+{
+	const struct server *s = data;
+
+	return placement_preview(s->node, change, ret);
+}
+
 static int take_wish(void *data, const struct admin_wish *w, const char **ret_why)
 {
 	const struct server *s = data;
@@ -301,6 +309,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.cluster = tell_cluster;
 	o.summary = tell_summary;
 	o.cluster_owner = tell_cluster_owner;
+	o.cluster_plan = tell_plan;
 	o.cluster_wish = take_wish;
 	o.copy_look = tell_copy;
 	o.copy_begin = begin_copy;

@@ -6,6 +6,7 @@
 #include "replication/transport/peer_protocol.h"
 #include "replication/transport/seal.h"
 #include "server/status/cluster_view.h"
+#include "server/status/placement_json.h"
 #include "server/status/probe_report.h"
 #include "storage/datadir/identity.h"
 
@@ -242,6 +243,12 @@ static json_t *nodes_json(const struct node *self, const struct cluster_view *v)
 				  (int)n->leads));
 		if (n->is_replaced)
 			put(json_array_get(list, i), "replaced", json_true());
+		if (n->row.disk_bytes != 0)
+			put(json_array_get(list, i), "disk",
+			    json_integer((json_int_t)n->row.disk_bytes));
+		if (n->row.weight_bytes != 0)
+			put(json_array_get(list, i), "weight",
+			    json_integer((json_int_t)n->row.weight_bytes));
 	}
 	return list;
 }
@@ -275,6 +282,8 @@ json_t *cluster_json(struct node *n, const char *not_ready)
 		put(j, "placer", placer_json(&v->placer));
 		put(j, "boots", boots_json(n));
 	}
+	if (v->survey != NULL)
+		put(j, "placement", placement_json(v->survey));
 	put(j, "coordinator", coordinator_json(n));
 	put(j, "probes", probe_report(n, v));
 	put(j, "partitions", partitions_json(v, self));

@@ -17,6 +17,7 @@
  * there while a snapshot is under way, "damaged" and "why" when there is something to say,
  * "growing":true until it had min_insync members once: changes need no others than it has.
  * "known_ms" is the time since this node learned of that "boot".
+ * A node also has "disk" and "weight" if its row does. "placement" is from placement_json.h.
  * "elsewhere" are the others, as the coordinator told them. */
 #ifndef SERVER_STATUS_CLUSTER_JSON_H
 #define SERVER_STATUS_CLUSTER_JSON_H

@@ -8,6 +8,7 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/snapshot.h"
+#include "replication/placement/placer_survey.h"
 #include "replication/router/router.h"
 #include "replication/transport/heartbeat.h"
 #include "storage/base/clock.h"
@@ -119,6 +120,7 @@ static void count_nodes(struct census *c)
 	for (unsigned i = 0; i < c->view->partitions; i++)
 		c->view->at[i].known = *placer_config(p, (partition_id){ (uint16_t)i });
 	placer_figures(p, &c->view->placer);
+	c->view->survey = placer_survey_new(p);
 }
 
 static void answered(struct census *c)
@@ -228,8 +230,10 @@ struct cluster_view *cluster_view_take(struct node *n)
 
 void cluster_view_free(struct cluster_view **v)
 {
-	if (*v != NULL)
+	if (*v != NULL) {
 		free((*v)->nodes);
+		placer_survey_free(&(*v)->survey);
+	}
 	free(*v);
 	*v = NULL;
 }

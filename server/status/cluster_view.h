@@ -12,6 +12,7 @@
 
 struct census;
 struct node;
+struct placer_survey;
 
 struct cluster_view_partition {
 	struct partition_status status;
@@ -28,6 +29,7 @@ struct cluster_view {
 	unsigned node_count;
 	unsigned peers, peers_reached; /* other nodes, and those that answer this one */
 	struct placer_figures placer;
+	struct placer_survey *survey; /* NULL unless the placer knows nodes */
 	unsigned partitions;
 	struct cluster_view_partition at[];
 };

@@ -102,6 +102,16 @@ static int wish_state(struct node *n, uint32_t node, enum node_state state, cons
 	return wish(n, &(struct placer_wish){ .node = { node }, .state = state }, ret_why);
 }
 
+static int wish_weighing(struct node *n, enum placer_weighing weighing, const struct admin_wish *w,
+			 const char **ret_why)
+{
+	struct placer_wish weigh = { .node = { w->node },
+				     .weighing = weighing,
+				     .weight_bytes = w->weight_bytes };
+
+	return wish(n, &weigh, ret_why);
+}
+
 int cluster_wish(struct node *n, const struct admin_wish *w, const char **ret_why)
 {
 	struct placer_wish lost = { .node = { w->node }, .state = NODE_REMOVED, .lost = true };
@@ -113,6 +123,9 @@ int cluster_wish(struct node *n, const struct admin_wish *w, const char **ret_wh
 	case ADMIN_WISH_REMOVED: return wish_state(n, w->node, NODE_REMOVED, ret_why);
 	case ADMIN_WISH_LOST: return wish(n, &lost, ret_why);
 	case ADMIN_WISH_FINALIZE: return wish(n, &finalize, ret_why);
+	case ADMIN_WISH_BY_COUNT: return wish_weighing(n, WEIGH_BY_COUNT, w, ret_why);
+	case ADMIN_WISH_BY_SIZE: return wish_weighing(n, WEIGH_BY_SIZE, w, ret_why);
+	case ADMIN_WISH_WEIGHT: return wish_weighing(n, WEIGH_NODE, w, ret_why);
 	case ADMIN_WISH_ACCEPT:
 		if (node_placer(n) == NULL)
 			return ERR_UNSUPPORTED;

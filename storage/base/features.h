@@ -101,6 +101,7 @@ enum feature {
 
 	FEATURE_BAD_LINKS = 12,   /* nodes report bad links, and leaders avoid their ends */
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
+	FEATURE_DISKS = 12,       /* nodes report their disks, and can have weights */
 	PROTOCOL_NEWEST = 12,     /* the highest version above */
 };
 

@@ -145,6 +145,8 @@ cluster owner --account demo -> leads the partition of demo
 cluster finalize -> Finalized
 node status --admin 127.0.0.1:{1} -> 3 nodes
 node report --admin 127.0.0.1:{1} -> > FILE
+node balance --admin 127.0.0.1:{1} -> balances by size
+node weight auto --admin 127.0.0.1:{1} -> Set the weight of node 1.
 node finalize --admin 127.0.0.1:{1} -> Finalized
 cluster rotate-key -> was replaced
 cluster restart --node 2 -> Restarted node 2.

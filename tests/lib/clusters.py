@@ -124,8 +124,9 @@ class Cluster:
                  jmap=False, cold=None, power_disks=False, last_node=NODES_EVER, env=None):
         """`options`: more lines for the section `cluster` of the configuration. With a `net`, which
         end() ends, its clients speak TLS: they are not on loopback. The nodes `small_disks` have
-        their data on disks of `disk_bytes` that can get full, `hanging_disks` on some that can hang
-        (self.disks). `program`: instead of the binary; `data`: a data directory to begin with.
+        their data on disks of `disk_bytes` (one size, or a dict by node) that can get full,
+        `hanging_disks` on some that can hang (self.disks).
+        `program`: instead of the binary; `data`: a data directory to begin with.
         `jmap`: the nodes have the services "jmap" and "jmaps". `cold`: the value of --cold.
         `power_disks`: each node and etcd has a disk that can lose power. `last_node`: the highest
         id that a node will get. `env`: more variables for ops/cluster and the nodes."""
@@ -150,7 +151,8 @@ class Cluster:
                 with open(os.path.join(self.dir, "net"), "w") as f:
                     print(net.name, net.prefix, file=f)
             for node in small_disks:
-                self.disks[node] = disks.SmallDisk(self.data(node), disk_bytes)
+                size = disk_bytes[node] if isinstance(disk_bytes, dict) else disk_bytes
+                self.disks[node] = disks.SmallDisk(self.data(node), size)
             for node in hanging_disks:
                 self.disks[node] = disks.HangingDisk(self.data(node))
             if power_disks:

@@ -54,8 +54,8 @@ class SmallDisk:
                 why = e
         raise why
 
-    def widen(self):
-        self.mount("remount,size=%d" % ROOMY)
+    def widen(self, size=ROOMY):
+        self.mount("remount,size=%d" % size)
 
     def end(self):
         subprocess.run(["umount", "-l", self.where], check=True)

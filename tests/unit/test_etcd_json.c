@@ -497,13 +497,26 @@ START_TEST(the_largest_values_fit)
 	memcpy(n.boot, boot, sizeof(n.boot));
 	memset(n.address, 'a', NODE_ADDRESS_MAX_BYTES);
 	memset(n.zone, 'z', NODE_ZONE_MAX_BYTES);
+	n.disk_bytes = n.weight_bytes = INT64_MAX;
 	row_put_node(&b, &n);
 	found.id.v = 9;
 	ck_assert_int_eq(row_take_node(buf_span(&b), &found), OK);
 	ck_assert_str_eq(found.address, n.address);
 	ck_assert_str_eq(found.zone, n.zone);
 	ck_assert_int_eq(found.state, NODE_DRAINING);
+	ck_assert(found.disk_bytes == INT64_MAX && found.weight_bytes == INT64_MAX);
 	buf_free(&b);
+
+	struct cluster_meta meta = { .by_size = true };
+
+	/* The rows of 0.15.0 have no weights. */
+	ck_assert_int_eq(row_take_node(span_str("{\"protocol\":11,\"state\":\"member\"}"), &found),
+			 OK);
+	ck_assert(found.disk_bytes == 0 && found.weight_bytes == 0);
+	ck_assert_int_eq(
+		row_take_meta(span_str("{\"partitions\":4,\"protocol\":11,\"keys\":1}"), &meta),
+		OK);
+	ck_assert(!meta.by_size);
 }
 END_TEST
 

@@ -54,8 +54,8 @@ static void town_free(struct town *t)
 
 static void plan(struct town *t)
 {
-	struct place_input in = { t->nodes,      t->node_count, t->configs,
-				  t->partitions, t->copies,     t->loops };
+	struct place_input in = { t->nodes,  t->node_count, t->configs, t->partitions,
+				  t->copies, t->loops,      false };
 
 	place_plan(&in, t->plan);
 }

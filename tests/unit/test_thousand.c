@@ -5,7 +5,8 @@
  *
  * What is simulated, and how: a leader or follower that dies is replaced by one swap after a second
  * (R4, R5); a step that was ordered is a swap; a copy takes the time that the bandwidth of its
- * leader allows (cluster.snapshot-bandwidth), which all copies from there share. */
+ * leader allows (cluster.snapshot-bandwidth), which all copies from there share. With mixed
+ * sizes, the disks have 1, 2, 4 or 8 TB, and each node reports its disk when its replicas change. */
 #include "tests/unit/placer_fixture.h"
 
 #include "storage/base/limits.h"
@@ -22,7 +23,9 @@ enum {
 	NODES_MAX = 1010,
 	ZONES = 10,
 	PARTITIONS = 16384,
-	BANDWIDTH = 64, /* MB a second */
+	BANDWIDTH = 64,     /* MB a second */
+	REPLICAS_MAX = 256, /* of one node */
+	REPORT_MILLISECONDS = 20 * 1000,
 	GIVE_UP_SECONDS = 200 * 3600,
 };
 
@@ -44,6 +47,9 @@ struct land {
 	double copied[PARTITIONS]; /* MB of it that its learner has */
 	double copy;               /* MB of one partition */
 
+	bool is_mixed;
+	bool has_changed[NODES_MAX + 1]; /* since its last report */
+
 	bool ordered; /* something, in the last tick */
 
 	/* Since measure(). */
@@ -62,6 +68,11 @@ static uint64_t land_silent_since(void *data, node_id node)
 /* The configuration is another one from now on. */
 static void swapped(struct land *l, unsigned p)
 {
+	const struct configuration *c = &l->configs[p];
+
+	l->has_changed[c->leader.v] = true;
+	for (unsigned i = 0; i < c->follower_count; i++)
+		l->has_changed[c->followers[i].v] = true;
 	l->configs[p].version++;
 	tell_config(l->placer, p, &l->configs[p]);
 	if (l->second != l->now_ms / 1000)
@@ -128,8 +139,45 @@ static uint64_t cpu_us(void)
 	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
+static uint64_t disk_of(unsigned node)
+{
+	return UINT64_C(1000000000000) << (node / ZONES % 4);
+}
+
+static void report_disks(struct land *l)
+{
+	struct disk_report *reports[NODES_MAX + 1] = { 0 };
+	uint64_t bytes = (uint64_t)l->copy * 1000000;
+
+	for (unsigned i = 1; i <= l->nodes; i++)
+		if (l->has_changed[i])
+			reports[i] = disk_report_new(REPLICAS_MAX);
+	for (uint16_t p = 0; p < partition_count; p++)
+		for (unsigned i = 0; i <= l->configs[p].follower_count; i++) {
+			const struct configuration *c = &l->configs[p];
+			struct disk_report *r =
+				reports[i == 0 ? c->leader.v : c->followers[i - 1].v];
+
+			if (r != NULL && r->count < REPLICAS_MAX)
+				r->copies[r->count++] = (struct disk_copy){ { p }, bytes, bytes };
+		}
+	for (unsigned i = 1; i <= l->nodes; i++) {
+		if (reports[i] == NULL)
+			continue;
+		reports[i]->total_bytes = disk_of(i);
+		reports[i]->data_bytes = reports[i]->count * bytes;
+		ck_assert_uint_le(reports[i]->data_bytes, disk_of(i) / 2);
+		reports[i]->free_bytes = disk_of(i) - reports[i]->data_bytes;
+		placer_on_disk(l->placer, (node_id){ i }, &reports[i]);
+		l->has_changed[i] = false;
+	}
+}
+
 static void land_pass(struct land *l, unsigned ms)
 {
+	if (l->is_mixed &&
+	    l->now_ms / REPORT_MILLISECONDS != (l->now_ms + ms) / REPORT_MILLISECONDS)
+		report_disks(l);
 	l->now_ms += ms;
 	copy_on(l, ms);
 	uint64_t from = cpu_us();
@@ -148,7 +196,8 @@ static void tell_row(struct land *l, unsigned node, const char *boot)
 
 	e.row.kind = COORDINATOR_ROW_NODE;
 	e.row.revision = ++l->revision;
-	e.row.node = (struct node_row){ .id = { node } };
+	e.row.node =
+		(struct node_row){ .id = { node }, .disk_bytes = l->is_mixed ? disk_of(node) : 0 };
 	(void)snprintf(e.row.node.boot, sizeof(e.row.node.boot), "%s", boot);
 	(void)snprintf(e.row.node.zone, sizeof(e.row.node.zone), "z%u", node % ZONES);
 	placer_on_event(l->placer, &e);
@@ -158,6 +207,7 @@ static void add_node(struct land *l, unsigned node)
 {
 	tell_row(l, node, "b");
 	l->nodes = node;
+	l->has_changed[node] = true;
 }
 
 static void measure(struct land *l)
@@ -191,11 +241,13 @@ static void say(const struct land *l, const char *what)
 {
 	double seconds = (double)(l->now_ms - l->from_ms) / 1000;
 
-	(void)fprintf(stderr,
-		      "%s: %.0f s; %u copies, %u at once; %u swaps, %u in the worst second; placer "
-		      "%.2f %% of a core, worst tick %.1f ms\n",
-		      what, seconds, l->copies, l->most_learners, l->swaps, l->worst_swaps,
-		      (double)l->spent_us / 1e4 / seconds, (double)l->slowest_us / 1000);
+	(void)fprintf(
+		stderr,
+		"%s%s: %.0f s; %u copies, %u at once; %u swaps, %u in the worst second; placer "
+		"%.2f %% of a core, worst tick %.1f ms\n",
+		l->is_mixed ? "mixed sizes: " : "", what, seconds, l->copies, l->most_learners,
+		l->swaps, l->worst_swaps, (double)l->spent_us / 1e4 / seconds,
+		(double)l->slowest_us / 1000);
 }
 
 /* As place_plan() would have it. */
@@ -203,13 +255,16 @@ static void found(struct land *l)
 {
 	struct place_node *nodes = calloc(node_count, sizeof(*nodes));
 	struct place_wanted *plan = calloc(partition_count, sizeof(*plan));
-	struct place_input in = { nodes, node_count, l->configs, partition_count, 3, 1 };
+	struct place_input in = {
+		nodes, node_count, l->configs, partition_count, 3, 1, l->is_mixed
+	};
 
 	for (unsigned i = 0; i < node_count; i++) {
 		(void)snprintf(l->zones[(i + 1) % ZONES], sizeof(l->zones[0]), "z%u",
 			       (i + 1) % ZONES);
-		nodes[i] =
-			(struct place_node){ .id = { i + 1 }, .zone = l->zones[(i + 1) % ZONES] };
+		nodes[i] = (struct place_node){ .id = { i + 1 },
+						.zone = l->zones[(i + 1) % ZONES],
+						.weight = disk_of(i + 1) };
 	}
 	for (unsigned p = 0; p < partition_count; p++)
 		l->configs[p] = (struct configuration){ .version = 1,
@@ -227,7 +282,7 @@ static void found(struct land *l)
 	free(nodes);
 }
 
-static struct land *land_new(double copy_megabytes)
+static struct land *land_new(double copy_megabytes, bool is_mixed)
 {
 	struct land *l = calloc(1, sizeof(*l));
 	struct placer_options o = {
@@ -242,7 +297,12 @@ static struct land *land_new(double copy_megabytes)
 
 	l->now_ms = 1000000;
 	l->copy = copy_megabytes;
+	l->is_mixed = is_mixed;
 	l->placer = placer_new(&o);
+	placer_on_event(l->placer,
+			&(struct coordinator_event){ .kind = COORDINATOR_ROW,
+						     .row = { .kind = COORDINATOR_ROW_META,
+							      .meta.by_size = is_mixed } });
 	for (unsigned i = 1; i <= node_count; i++)
 		add_node(l, i);
 	found(l);
@@ -283,9 +343,29 @@ static void lose_zone(struct land *l, unsigned zone)
 	}
 }
 
+/* G4. No zone is large enough for G3 to interfere. */
+static void assert_shares(const struct land *l)
+{
+	unsigned held[NODES_MAX + 1] = { 0 };
+	double all = 0;
+
+	for (unsigned p = 0; p < partition_count; p++) {
+		held[l->configs[p].leader.v]++;
+		for (unsigned i = 0; i < l->configs[p].follower_count; i++)
+			held[l->configs[p].followers[i].v]++;
+	}
+	for (unsigned i = 1; i <= l->nodes; i++)
+		all += l->dead[i] ? 0 : l->is_mixed ? (double)disk_of(i) : 1;
+	for (unsigned i = 1; i <= l->nodes; i++) {
+		double weight = l->dead[i] ? 0 : l->is_mixed ? (double)disk_of(i) : 1;
+
+		ck_assert_double_eq_tol(held[i], 3.0 * partition_count * weight / all, 2);
+	}
+}
+
 START_TEST(a_zone_is_lost)
 {
-	struct land *l = land_new(10000);
+	struct land *l = land_new(10000, _i == 1);
 
 	lose_zone(l, 3);
 	say(l, "a zone is lost");
@@ -293,6 +373,7 @@ START_TEST(a_zone_is_lost)
 	measure(l);
 	land_settle(l, true);
 	say(l, "... and copied again, 10 GB a partition");
+	assert_shares(l);
 	/* In a smaller cluster, the copies are spread less evenly. */
 	ck_assert_uint_le(l->now_ms - l->from_ms, (node_count == NODES ? 3600u : 5400u) * 1000);
 	ck_assert_uint_le(l->worst_swaps, 200);
@@ -302,12 +383,13 @@ END_TEST
 
 START_TEST(ten_nodes_come)
 {
-	struct land *l = land_new(10000);
+	struct land *l = land_new(10000, _i == 1);
 
 	for (unsigned i = 1; i <= 10; i++)
 		add_node(l, node_count + i);
 	land_settle(l, true);
 	say(l, "ten nodes come, 10 GB a partition");
+	assert_shares(l);
 	ck_assert_uint_le(l->copies, 500);
 	ck_assert_uint_le(l->now_ms - l->from_ms, 1800 * 1000);
 	ck_assert_uint_le(l->worst_swaps, 200);
@@ -351,7 +433,7 @@ static void restart_some(struct land *l, unsigned first, unsigned step)
 
 START_TEST(a_rolling_restart)
 {
-	struct land *l = land_new(0);
+	struct land *l = land_new(0, false);
 
 	restart_some(l, 7, node_count);
 	say(l, "one node restarts");
@@ -371,9 +453,9 @@ int main(void)
 	TCase *c = tcase_create("thousand");
 
 	tcase_set_timeout(c, 120);
-	tcase_add_test(c, a_zone_is_lost);
+	tcase_add_loop_test(c, a_zone_is_lost, 0, 2);
 	if (getenv("TIDEMARK_LONG") != NULL) {
-		tcase_add_test(c, ten_nodes_come);
+		tcase_add_loop_test(c, ten_nodes_come, 0, 2);
 		tcase_add_test(c, a_rolling_restart);
 	} else {
 		node_count /= SHORT_RUN_DIVISOR;

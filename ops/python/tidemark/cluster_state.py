@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Optional
 
-from tidemark import probes
+from tidemark import placement, probes
 from tidemark.health_advice import Commands
 from tidemark.node_reports import Json, ask, ask_all
 
@@ -32,7 +32,7 @@ QUESTIONS = {
     "spare": "ID: no partition would fall below min-insync without this node",
     "left": "ID: without this node there would still be enough for a change",
     "off": "ID: no partition has this node as a member",
-    "balanced": "ID: whole, spread evenly over the nodes, and this one has and leads its share",
+    "balanced": "ID: whole, and every node has and leads its share, including this one",
     "upgraded": "every node runs the same version",
     "keys": "G,N: every node seals with the cluster key of generation G, and N keys are live",
 }
@@ -61,6 +61,7 @@ class Cluster:
         self.rows = self.newest_rows()
         self.partitions = self.merge()
         self.moving = self.moves()
+        self.plan = self.best_plan()
         self.relayed: dict[int, Json] = {n["id"]: n["relayed"] for n in nodes if "relayed" in n}
         self.probes = {n: said["probes"] for n, said in {**self.relayed, **self.said}.items()
                        if said.get("probes")}
@@ -122,6 +123,12 @@ class Cluster:
         return [{"partition": p["id"], "to": p["learner"], "percent": p.get("percent", 0)}
                 for p in self.partitions if p.get("learner")]
 
+    def best_plan(self) -> Json:
+        """Returns the placer's plan if it has answered, or another node's forecast, or {}."""
+        plans = [(not said["placer"]["here"], n) for n, said in self.said.items()
+                 if said.get("placement", {}).get("complete")]
+        return dict(self.said[min(plans)[1]]["placement"]) if plans else {}
+
     def copies(self) -> int:
         return min(self.figure("copies", 1), max(len(self.members()), 1))
 
@@ -162,10 +169,14 @@ class Cluster:
             elif p.get("learner"):
                 yield "moves", p, "to node %d" % p["learner"]
 
+    def copies_fit(self) -> Iterator[Reason]:
+        return ((text, None, "") for text in placement.missing_copies(self.plan))
+
     # What there is to be healthy, in this order; health_advice.json has the advice for each.
     CHECKS = ("running", "etcd_seen", "undamaged", "ready", "links_work", "connected", "reached",
               "is_reached", "disks_work", "lanes_open", "others_well", "etcd_whole", "undivided",
-              "writable", "grown", "redundant", "serving", "committing", "copied", "measured")
+              "writable", "grown", "redundant", "copies_fit", "serving", "committing", "copied",
+              "measured")
 
     def healthy(self) -> Iterator[Reason]:
         for check in self.CHECKS:
@@ -381,9 +392,18 @@ class Cluster:
                 counts[n] = counts.get(n, 0) + 1
         if node not in members:
             yield "node %d has not joined yet" % node, None, ""
+        elif any("placement" in said for said in self.said.values()):
+            yield from self.as_planned(node)
         elif max(counts.values()) - min(counts[n] for n in members) > 1:
             yield "the partitions are not balanced yet (node: number of replicas): %s" % \
                 ", ".join("%d: %d" % c for c in sorted(counts.items())), None, ""
+
+    def as_planned(self, node: int) -> Iterator[Reason]:
+        moves = sum(max(n["arriving"], n["leaving"]) for n in self.plan.get("nodes", []))
+        if node not in [n["id"] for n in self.plan.get("nodes", [])]:
+            yield "the disk of node %d is not known yet" % node, None, ""
+        elif moves:
+            yield "the partitions are not balanced yet: " + placement.moves_text(self.plan), None, ""
 
     def upgraded(self) -> Iterator[Reason]:
         """A node that is old itself would call what it speaks final, which changes nothing."""
@@ -404,7 +424,11 @@ class Cluster:
 
     def hindered(self, reasons: list[Reason]) -> Iterator[Reason]:
         """Why some of it will never be: a copy has stopped for good, and no other node is there to
-        take its place."""
+        take its place; or no disk has space."""
+        if self.plan.get("unplaced") and not any(n["arriving"] for n in self.plan["nodes"]) and \
+                any(kind in ("copies", "not moved yet") for kind, _, _ in reasons):
+            yield "no disk has space for " + placement.counted(self.plan["unplaced"],
+                                                               "partition"), None, ""
         waited_for = {p["id"]: p.get("learner") for _, p, _ in reasons if p}
         for n, said in sorted(self.said.items()):
             for p in [] if said.get("repairing") else said.get("partitions", []):
@@ -451,4 +475,5 @@ def status(processes: Json) -> tuple[Json, Cluster]:
               "state")
     return dict(processes,
                 partitions=[{f: p.get(f) for f in fields} for p in c.partitions],
-                moving=c.moving, healthy=not why, why=why), c
+                moving=c.moving, healthy=not why, why=why,
+                **({"placement": c.plan} if c.plan else {})), c

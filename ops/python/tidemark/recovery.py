@@ -218,13 +218,22 @@ class Reports:
         known = [int(s.get("coordinator", {}).get("protocol", 0)) for s in self.said.values()]
         return max(known + [1])  # nodes that don't say it are of the first release
 
+    def is_by_size(self) -> bool:
+        """A node that has restarted without etcd knows only the rows. They have disks only in a
+        cluster that balances by size."""
+        knowing = [s for s in sorted(self.said.values(), key=heard)
+                   if s.get("placement", {}).get("complete")]
+        if knowing:
+            return bool(knowing[-1]["placement"]["by"] == "size")
+        return any(self.rows[n].get("disk") for n in self.nodes())
+
     def values(self, choices: list[Choice], now_ms: int) -> Iterator[tuple[str, Json]]:
         """`meta` is the last: who reads it finds everything else. Its `recovered` has to rise, also
         if the clock was set back: else a node that is away now would take the new etcd for an old
         one."""
         for i, row in sorted(self.rows.items()):
-            value = {k: row[k] for k in ("boot", "address", "zone", "protocol", "state")
-                     if row.get(k)}
+            value = {k: row[k] for k in ("boot", "address", "zone", "protocol", "state", "disk",
+                                         "weight") if row.get(k)}
             if row.get("state") != "removed" and i not in self.said:
                 value.pop("boot", None)
             yield "node/%d" % i, dict({"protocol": 1}, **value)
@@ -242,7 +251,7 @@ class Reports:
             yield "part/%05d" % c.partition, value
         yield "meta", {"partitions": self.count, "protocol": self.protocol(),
                        "keys": max((int(s.get("key", 1)) for s in self.said.values()), default=1),
-                       "recovered": recovered}
+                       "recovered": recovered, **({"by_size": True} if self.is_by_size() else {})}
 
 
 def read_report(name: str) -> Json:

@@ -7,13 +7,14 @@ from typing import Any
 from tidemark.cluster_state import WHY_MAX, Cluster
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
+from tidemark.placement import capacity_lines
 from tidemark.standby.report import is_site_retired, summary
 from tidemark.terminal import Terminal, clean, size_text, time_text
 from tidemark.troubles import Trouble, line_of
 
 MOVES_SHOWN = 3
 NOTICE = "         user impact  "
-BELOW_LINES = 10  # the lines in addition to the problems and the nodes
+BELOW_LINES = 12  # the lines in addition to the problems and the nodes
 STATES = {"up": "green", "down": "red", "silent": "red", "paused": "red"}
 
 
@@ -143,5 +144,5 @@ def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,
     head = ["node", "state", "leader of", "replicas", "clients", "disk free", "address"]
     return [headline(terminal, status, troubles), *lines_of_troubles(terminal, troubles, room), "",
             *terminal.table(head, rows), *more, *lines_of_etcd(terminal, status),
-            *lines_of_standby(status),
+            *("  " + line for line in capacity_lines(cluster.plan)), *lines_of_standby(status),
             *lines_of_scrub(figures), *lines_of_encryption(figures), *lines_of_work(status)]

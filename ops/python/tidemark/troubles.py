@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from tidemark import probes
+from tidemark import placement, probes
 from tidemark.backup import abandoned
 from tidemark.backup.vault import Share
 from tidemark.cluster_state import Cluster, lines
@@ -66,7 +66,7 @@ def since_of(cluster: Cluster, check: str) -> float:
 
 
 CAUSES = {"running", "undamaged", "links_work", "connected", "is_reached", "disks_work",
-          "lanes_open"}
+          "lanes_open", "copies_fit"}
 EFFECTS = {"serving", "committing", "copied"}
 
 
@@ -100,6 +100,8 @@ def troubles_by(cluster: Cluster, check: str,
         if check == "running":
             node = sorted(cluster.away())[min(n, len(cluster.away()) - 1)]
             since = silent_since(cluster, node)
+        if check == "copies_fit":
+            node = placement.node_without_space(cluster.plan)
         if check == "committing" and node:
             since = time.time() - probes.longest_stall_seconds(cluster.probes[node])
         trouble = advised(check, text, commands, node, since)

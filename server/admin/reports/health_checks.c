@@ -8,6 +8,7 @@
 #include "server/admin/reports/health_options.h"
 #include "server/admin/reports/health_probes.h"
 #include "server/admin/reports/health_sending.h"
+#include "server/admin/reports/health_space.h"
 #include "server/admin/reports/health_standby.h"
 #include "storage/base/clock.h"
 #include "storage/base/time_units.h"
@@ -230,7 +231,9 @@ static void check_partitions(const struct health *h)
 	report_partitions(h, "writable", read_only, "read-only");
 	report_partitions(h, "grown", growing, "not redundant yet");
 	report_partitions(h, "redundant", single, "down to a single copy");
-	report_partitions(h, "copied", short_of_copies, "under-replicated");
+	json_int_t without_space = health_check_space(h);
+
+	report_partitions(h, "copied", short_of_copies - without_space, "under-replicated");
 	report_partitions(h, "copied", moving, "being copied");
 }
 

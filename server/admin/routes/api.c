@@ -73,6 +73,11 @@
 /* clang-format on */
 
 static const struct query_parameter domain_query[] = { PAGING, { 0 } };
+static const struct query_parameter plan_query[] = {
+	{ "drain", QUERY_TEXT, "Assume that the node with this id is being drained." },
+	{ "by", QUERY_TEXT, "Assume that the cluster balances by `size` or by `count`." },
+	{ 0 },
+};
 static const struct query_parameter usage_query[] = { BY_DOMAIN, { 0 } };
 static const struct query_parameter token_query[] = { BY_DOMAIN, PAGING, { 0 } };
 static const struct query_parameter audit_query[] = { BY_DOMAIN, AUDIT_PAGING, { 0 } };
@@ -605,7 +610,8 @@ static const struct operation operations[] = {
 		    "protocol*:integer ready*:boolean why*:string min_insync:integer "
 		    "copies:integer replace_after_ms:integer nodes:[object] placer:object "
 		    "boots:[string] coordinator*:object partitions*:[object] elsewhere*:[object] "
-		    "probes*:object repairing:boolean orchestrated:boolean standby:Standby",
+		    "probes*:object repairing:boolean orchestrated:boolean standby:Standby "
+		    "placement:Placement",
 	  .faults = "503" },
 	{ "GET", "/cluster/health", health_get, .roles = FOR_READ_ONLY,
 	  .summary = "Get the problems of the cluster with advice, its nodes, and the partitions "
@@ -613,7 +619,7 @@ static const struct operation operations[] = {
 		     "warnings.",
 	  .answer = "time*:integer node*:integer healthy*:boolean partition_count*:integer "
 		    "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move] standby:Standby "
-		    "backups:Backups",
+		    "backups:Backups placement:Placement",
 	  .faults = "503" },
 	{ "GET", "/cluster/reach", reach_get, .roles = FOR_READ_ONLY,
 	  .summary = "List the nodes that cannot reach each other.", .answer = "nodes*:[Reach]",
@@ -626,6 +632,18 @@ static const struct operation operations[] = {
 	  .summary = "Change the state of a node. Prefer `tidemark node`, which waits for the "
 		     "result and prints the next step.",
 	  .body = "state*:member|draining|removed|lost", .status = 204, .faults = "404 409 503" },
+	{ "GET", "/cluster/plan", cluster_get_plan, .roles = FOR_READ_ONLY,
+	  .summary =
+		  "Get the moves that are due, or that a change would cause. It changes nothing.",
+	  .query = plan_query, .answer = "Placement", .faults = "400 404 409 503" },
+	{ "POST", "/cluster/balance", cluster_post_balance,
+	  .audit = "set the cluster to balance by {.by}",
+	  .summary = "Place replicas in proportion to the nodes' weights, or in equal numbers.",
+	  .body = "by*:size|count", .status = 204, .faults = "409 503" },
+	{ "POST", "/cluster/weights/{id...}", cluster_post_weight,
+	  .audit = "changed the weight of node {item}",
+	  .summary = "Set the weight of a node. With null, it is the size of the node's disk.",
+	  .body = "bytes*:bytes?", .status = 204, .faults = "404 409 503" },
 	{ "POST", "/cluster/accept", cluster_post_accept,
 	  .audit = "recovered the cluster after etcd had lost data",
 	  .summary = "Recover the cluster after etcd has lost data. The field `etcd` is the URL "

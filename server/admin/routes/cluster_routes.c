@@ -7,6 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define WEIGHT_MIN_BYTES (UINT64_C(1) << 20)
+#define WEIGHT_MAX_BYTES (UINT64_C(1) << 60)
+
 void cluster_get(struct account_routes *a, struct request *r)
 {
 	json_t *j = r->options->cluster == NULL ? NULL : r->options->cluster(r->options->data);
@@ -86,16 +89,22 @@ static bool take_state(const char *name, struct admin_wish *w)
 	return false;
 }
 
-void cluster_post_node(struct account_routes *a, struct request *r)
+/* Returns 0 if the text is not the id of a node. */
+static uint32_t parse_node_id(const char *id)
 {
-	const char *id = r->item;
 	char *end = NULL;
 	unsigned long node = strtoul(id, &end, 10);
+
+	return *id < '1' || *id > '9' || *end != '\0' || node > UINT32_MAX ? 0 : (uint32_t)node;
+}
+
+void cluster_post_node(struct account_routes *a, struct request *r)
+{
 	json_t *j = request_body(r);
-	struct admin_wish w = { .node = (uint32_t)node };
+	struct admin_wish w = { .node = parse_node_id(r->item) };
 
 	(void)a;
-	if (*id < '1' || *id > '9' || *end != '\0' || node > UINT32_MAX)
+	if (w.node == 0)
 		request_error(r, HTTP_NOT_FOUND, "no such node");
 	else if (!json_is_object(j) || json_object_size(j) != 1 ||
 		 !take_state(json_string_value(json_object_get(j, "state")), &w))
@@ -104,6 +113,72 @@ void cluster_post_node(struct account_routes *a, struct request *r)
 	else
 		wish(r, &w);
 	json_decref(j);
+}
+
+void cluster_post_weight(struct account_routes *a, struct request *r)
+{
+	json_t *j = request_body(r), *bytes = json_object_get(j, "bytes");
+	struct admin_wish w = { .kind = ADMIN_WISH_WEIGHT,
+				.node = parse_node_id(r->item),
+				.weight_bytes = (uint64_t)json_integer_value(bytes) };
+	bool is_in_range = w.weight_bytes >= WEIGHT_MIN_BYTES && w.weight_bytes <= WEIGHT_MAX_BYTES;
+
+	(void)a;
+	if (w.node == 0)
+		request_error(r, HTTP_NOT_FOUND, "no such node");
+	else if (json_object_size(j) != 1 || !(json_is_null(bytes) || is_in_range))
+		request_error(r, HTTP_BAD_REQUEST,
+			      "send {\"bytes\":N} with a weight between 1 MiB and 1 EiB, or with "
+			      "null for the size of the disk");
+	else
+		wish(r, &w);
+	json_decref(j);
+}
+
+static bool is_basis(const char *by)
+{
+	return by != NULL && (strcmp(by, "size") == 0 || strcmp(by, "count") == 0);
+}
+
+void cluster_post_balance(struct account_routes *a, struct request *r)
+{
+	json_t *j = request_body(r);
+	const char *by = json_string_value(json_object_get(j, "by"));
+
+	(void)a;
+	if (json_object_size(j) != 1 || !is_basis(by))
+		request_error(r, HTTP_BAD_REQUEST, "send {\"by\":\"size\"|\"count\"}");
+	else
+		wish(r,
+		     &(struct admin_wish){ .kind = strcmp(by, "size") == 0 ? ADMIN_WISH_BY_SIZE
+									   : ADMIN_WISH_BY_COUNT });
+	json_decref(j);
+}
+
+void cluster_get_plan(struct account_routes *a, struct request *r)
+{
+	const struct admin_options *o = r->options;
+	const char *drain = request_parameter(r, "drain");
+	struct admin_preview change = { .drained = drain == NULL ? 0 : parse_node_id(drain),
+					.by = request_parameter(r, "by") };
+	json_t *plan = NULL;
+
+	(void)a;
+	if ((drain != NULL && change.drained == 0) || (change.by != NULL && !is_basis(change.by))) {
+		request_error(r, HTTP_BAD_REQUEST,
+			      "`drain` must be the id of a node, and `by` size or count");
+		return;
+	}
+	int rc = o->cluster_plan == NULL ? ERR_UNSUPPORTED
+					 : o->cluster_plan(o->data, &change, &plan);
+
+	if (rc == OK)
+		request_json(r, HTTP_OK, plan);
+	else if (rc == ERR_BUSY)
+		request_error(r, HTTP_SERVICE_UNAVAILABLE,
+			      "the cluster's state is not available yet; try again");
+	else
+		answer_wish(r, rc, "");
 }
 
 void cluster_post_accept(struct account_routes *a, struct request *r)

@@ -19,6 +19,9 @@
 void cluster_get(struct account_routes *a, struct request *r);
 void cluster_get_owner(struct account_routes *a, struct request *r);
 void cluster_post_node(struct account_routes *a, struct request *r);
+void cluster_post_weight(struct account_routes *a, struct request *r);
+void cluster_post_balance(struct account_routes *a, struct request *r);
+void cluster_get_plan(struct account_routes *a, struct request *r);
 void cluster_post_accept(struct account_routes *a, struct request *r);
 void cluster_post_finalize(struct account_routes *a, struct request *r);
 

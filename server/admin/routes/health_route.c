@@ -133,6 +133,7 @@ static void answer_health(void *data, Tm__Outcome outcome)
 		h.problems, "nodes", nodes, "moving", moving_json(&h));
 
 	(void)json_object_set(answer, "standby", json_object_get(q->cluster, "standby"));
+	(void)json_object_set(answer, "placement", json_object_get(q->cluster, "placement"));
 	(void)json_object_set_new(answer, "backups", health_backups_json(&h));
 	json_decref(h.nodes);
 	json_decref(h.partitions);

@@ -548,6 +548,24 @@ static const struct named {
 	  "nodes*:[NodeBackups] lacking*:[integer] detail:string node:integer" },
 	{ "NodeBackups", "The partitions of which a node has made such a backup.",
 	  "id*:integer partitions*:[integer]" },
+	{ "Placement",
+	  "The placement plan, with estimated sizes. It is provisional unless `complete`. "
+	  "`unplaced` counts the partitions with a replica that fits on no disk, `missing` those "
+	  "of them that stay under-replicated, and `crowded` those with too many replicas in one "
+	  "zone. `capacity` and `after_loss` are null while a disk is unknown.",
+	  "by*:size|count complete*:boolean moving_bytes*:bytes unplaced*:integer "
+	  "unplaced_bytes*:bytes missing*:integer crowded*:integer capacity*:Capacity? "
+	  "after_loss*:Capacity? nodes*:[NodeShare]" },
+	{ "Capacity",
+	  "How many more bytes of stored mail the cluster can take; negative if it has too much. "
+	  "`node` has the smallest disk that limits this. `lost` is the node whose loss is "
+	  "assumed.",
+	  "bytes*:integer node*:integer lost:integer" },
+	{ "NodeShare",
+	  "A node's replicas: the `share` that its weight calls for, and how many are `planned`. "
+	  "`weight` is 0 if the cluster balances by count.",
+	  "id*:integer weight*:bytes share*:integer planned*:integer arriving*:integer "
+	  "leaving*:integer lacks_space*:boolean" },
 	{ "Move", "A partition that is being copied to another node.",
 	  "partition*:integer from*:integer to*:integer percent*:integer?" },
 	{ "TracedMail",

@@ -1,5 +1,6 @@
 // cluster.js: the health of the cluster, its nodes, and live plots.
 import { get, session } from './api.js';
+import { capacityCard } from './capacity.js';
 import { fill, h } from './dom.js';
 import { capitalized, clock, counted, number, size, time } from './format.js';
 import { Plot } from './plots.js';
@@ -218,7 +219,10 @@ export async function clusterPage({ signal }) {
     record(health);
     fill(state, badge('Live', 'info'));
     redraw(status, healthNotices(health));
-    redraw(nodes, [nodesCard(health), standbyCard(health), movesCard(health)]);
+    redraw(
+      nodes,
+      [nodesCard, capacityCard, standbyCard, movesCard].map(cardOf => cardOf(health)),
+    );
     redraw(work, changesCard());
     for (const plot of plots) {
       plot.add(health);

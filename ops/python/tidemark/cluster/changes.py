@@ -5,6 +5,7 @@ from __future__ import annotations
 import fcntl
 import os
 
+from tidemark import placement
 from tidemark.cluster.cluster import Cluster, find_binary
 from tidemark.cluster.said import Said
 from tidemark.machine import read, write
@@ -83,6 +84,7 @@ def add_node(cluster: Cluster) -> int:
         cluster.start(node)
         cluster.wait_ready(node)
         say("node %d is running; rebalancing the partitions" % node)
+        placement.say_moves(placement.fetch_plan(cluster.place.admin(node)))
         cluster.wait(HOUR, "balanced:%d" % node)
         os.remove(adding)
     return node
@@ -109,6 +111,7 @@ def drain(cluster: Cluster, said: Said) -> int:
         why = cluster.why_not("left:%d" % node)
         if why:
             raise Trouble("node %d cannot be drained: %s" % (node, why))
+        placement.announce_drain(cluster.place.any_admin(rather_not=node), node)
         cluster.wish(node, "draining")
         say("node %d: moving its partitions to other nodes" % node)
         cluster.wait(HOUR, "off:%d" % node)

@@ -1,6 +1,7 @@
 """drain.py: ops/node drain: all partitions leave a node."""
 from __future__ import annotations
 
+from tidemark import placement
 from tidemark.messages import Trouble, say
 from tidemark.node.node import ApiNode, Said
 from tidemark.output import print_sentence
@@ -19,6 +20,7 @@ def run(node: ApiNode, said: Said) -> int:
     why = node.why_not("left:%d" % number)
     if why:
         raise Trouble("this node cannot be drained: " + why)
+    placement.announce_drain(node.admin, number)
     node.wish(number, "draining")
     say("node %d: moving its partitions to other nodes" % number)
     node.wait_until("off:%d" % number, DAY)

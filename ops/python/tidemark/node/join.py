@@ -4,6 +4,7 @@ from __future__ import annotations
 import os
 import sys
 
+from tidemark import placement
 from tidemark.node.etcd_member import EtcdMember, members_of, refresh_configuration
 from tidemark.node.installing import install_all
 from tidemark.machine import Machine, read, write
@@ -53,6 +54,7 @@ def run(node: Node, said: Said) -> int:
     become_node(node, said)
     say("starting the node")
     node.start()
+    placement.say_moves(placement.fetch_plan(node.admin))
     wait_joined(node)
     explain_jmap(machine, said)
     if sys.stderr.isatty():

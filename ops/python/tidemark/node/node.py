@@ -50,6 +50,9 @@ class Said:
     min_insync: str = ""
     other_is_off: bool = False
     undo: bool = False
+    basis: str = ""  # size or count
+    dry_run: bool = False
+    weight: str = ""
     standby: bool = False
     display: Display = Display()
 

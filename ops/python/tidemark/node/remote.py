@@ -3,7 +3,7 @@ from __future__ import annotations
 
 from tidemark.etcd import Etcd, Silent
 from tidemark.messages import Trouble, Usage, say
-from tidemark.node import drain, finalize, remove, report, status
+from tidemark.node import drain, finalize, remove, report, status, weights
 from tidemark.node.node import ApiNode, Said
 from tidemark.node.recover import CALL_SECONDS
 from tidemark.recovery import reported, rows_of
@@ -55,7 +55,8 @@ def run_recover(node: ApiNode, said: Said) -> int:
 
 
 CLUSTER_VERBS = {"drain": drain.run, "remove": run_remove, "finalize": finalize.run,
-                 "report": report.print_report, "recover": run_recover}
+                 "report": report.print_report, "recover": run_recover,
+                 "balance": weights.balance, "weight": weights.weight}
 
 
 def run(said: Said) -> int:

@@ -14,6 +14,7 @@ def node_id(_: str, value: str) -> int:
 
 
 TOKENS = 'The last line on stdout is {"tokens":["..",..]}.'
+PLAN = "The JSON is the response to GET /cluster/plan of the admin API."
 JOINING = (
     Option("--advertise", "HOST", """The address or host name at which the other machines reach
            this machine.""", options.host),
@@ -104,9 +105,20 @@ COMMAND = Command(
           starts the most recently installed version."""),
      Verb("drain", "move all partitions off this node", "node.drain:run",
           """Moves all partitions from this node to other nodes, and returns when the node is
-          empty.""", (),
+          empty. The command first prints what will move, and refuses if it does not fit.""", (),
           (Option("--undo", "", "Cancel a drain that is in progress or has finished."), NODE,
            API_TOKEN)),
+     Verb("balance", "show or change how replicas are divided", "node.weights:balance",
+          """Prints how many replicas each node will hold, and what has to be copied. With BY, it
+          first changes how the cluster divides them: `size` in proportion to the nodes' weights,
+          or `count` in equal numbers. New clusters use `size`. The replicas move in the
+          background.""", (Word("BY", "basis", "", options.one_of("size", "count")),),
+          (Option("--dry-run", "", "Print what BY would move, and change nothing."), API_TOKEN),
+          json=PLAN),
+     Verb("weight", "set the weight of this node", "node.weights:weight",
+          """Gives this node as many replicas as if its disk had this SIZE, such as 4T. With `auto`,
+          the weight is the size of the disk again. The replicas move in the background.""",
+          (Word("SIZE", "weight", "the weight"),), (NODE, API_TOKEN), json=PLAN),
      Verb("remove", "remove this machine or a lost node from the cluster", "node.remove:run",
           "Removes this machine from the cluster. You must drain the node first.", (),
           (Option("--witness", "", "Instead, remove the cluster's witness."),

@@ -1,0 +1,49 @@
+"""weights.py: ops/node balance and ops/node weight: how many replicas each node holds."""
+from __future__ import annotations
+
+import json
+
+from tidemark import placement
+from tidemark.admin import Json
+from tidemark.messages import Trouble, Usage
+from tidemark.node.node import ApiNode, Said
+from tidemark.output import print_result
+from tidemark.sizes import parse_size
+from tidemark.terminal import size_text
+
+
+def need_plan(node: ApiNode, query: str = "") -> Json:
+    plan = placement.fetch_plan(node.admin, query)
+    if plan is None:
+        raise Trouble("the node has no placement plan; it may be starting, or need an upgrade")
+    return plan
+
+
+def show(plan: Json, headline: str) -> None:
+    shares = ["node %d: %s%s" % (n["id"], placement.counted(n["planned"], "replica"),
+                                 ", weight " + size_text(n["weight"]) if n["weight"] else "")
+              for n in plan["nodes"]]
+    print_result(json.dumps(plan, separators=(",", ":")),
+                 "\n".join([headline, *shares, *placement.shortfalls(plan),
+                            placement.moves_text(plan)]))
+
+
+def balance(node: ApiNode, said: Said) -> int:
+    if said.basis and not said.dry_run:
+        node.need_coordinator()
+        node.admin.post("/cluster/balance", {"by": said.basis})
+    plan = need_plan(node, "?by=" + said.basis if said.basis else "")
+    show(plan, "The cluster %s by %s." % ("would balance" if said.dry_run else "balances",
+                                          plan["by"]))
+    return 0
+
+
+def weight(node: ApiNode, said: Said) -> int:
+    size = None if said.weight == "auto" else parse_size(said.weight)
+    if not size and said.weight != "auto":
+        raise Usage("the weight must be a size such as 4T, or `auto`; to empty a node, drain it")
+    number = node.chosen(said.node)
+    node.need_coordinator()
+    node.admin.post("/cluster/weights/%d" % number, {"bytes": size})
+    show(need_plan(node), "Set the weight of node %d." % number)
+    return 0

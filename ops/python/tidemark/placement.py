@@ -1,0 +1,97 @@
+"""placement.py: what a cluster will move and how much more it can take, in words. The facts are the
+schema Placement of the admin API, which nodes before 0.16.0 lack."""
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Optional
+
+from tidemark.admin import Admin, Json, Refused
+from tidemark.messages import Trouble, say
+from tidemark.terminal import size_text
+from tidemark.waiting import wait_for
+
+COMPLETE_SECONDS = 30
+NODES_SHOWN = 8
+
+
+def counted(count: int, noun: str) -> str:
+    return "%d %s%s" % (count, noun, "s" * (count != 1))
+
+
+def some(texts: list[str]) -> str:
+    return ", ".join(texts[:NODES_SHOWN] + ["..."] * (len(texts) > NODES_SHOWN))
+
+
+def fetch_plan(admin: Admin, query: str = "") -> Optional[Json]:
+    """Waits until the node knows all disks. Returns None if it is too old, or still does not."""
+    plan: Json = {}
+
+    def is_decided() -> bool:
+        nonlocal plan
+        try:
+            plan = admin.get("/cluster/plan" + query)
+        except Refused as e:
+            if e.status not in (404, 503):
+                raise
+            return e.status == 404
+        return bool(plan["complete"])
+    wait_for(COMPLETE_SECONDS, is_decided)
+    return plan if plan.get("complete") else None
+
+
+def moves_text(plan: Json) -> str:
+    targets = [n for n in plan["nodes"] if n["arriving"]]
+    if not targets:
+        return "no replica has to be copied"
+    return "%s of about %s in total will be copied: %s" % (
+        counted(sum(n["arriving"] for n in targets), "replica"), size_text(plan["moving_bytes"]),
+        some(["%d to node %d" % (n["arriving"], n["id"]) for n in targets]))
+
+
+def shortfalls(plan: Json) -> list[str]:
+    return ["node %d gets only %d of its share of %d replicas, for lack of space" % (
+        n["id"], n["planned"], n["share"]) for n in plan["nodes"] if n["lacks_space"]]
+
+
+def say_moves(plan: Optional[Json]) -> None:
+    for line in [moves_text(plan), *shortfalls(plan)[:NODES_SHOWN]] if plan else []:
+        say(line)
+
+
+def announce_drain(admin: Admin, node: int) -> None:
+    """Says what the drain will move, or refuses it."""
+    plan = fetch_plan(admin, "?drain=%d" % node)
+    stuck = sum(n["planned"] for n in plan["nodes"] if n["id"] == node) if plan else 0
+    if plan and stuck:
+        raise Trouble("node %d cannot be drained: no other disk has space for %s of about %s in "
+                      "total; add a node or enlarge a disk first" % (
+                          node, counted(stuck, "partition"), size_text(plan["unplaced_bytes"])))
+    say_moves(plan)
+
+
+def missing_copies(plan: Json) -> Iterator[str]:
+    """Has the words of server/admin/reports/health_space.c."""
+    if plan.get("missing"):
+        yield "no disk has space for the missing replicas of " + counted(plan["missing"],
+                                                                         "partition")
+
+
+def node_without_space(plan: Json) -> int:
+    lacking = [n["id"] for n in plan["nodes"] if n["lacks_space"]]
+    return int(lacking[0] if lacking else (plan["capacity"] or {}).get("node", 0))
+
+
+def capacity_text(capacity: Json) -> str:
+    amount = ("about %s more" % size_text(capacity["bytes"]) if capacity["bytes"] > 0 else
+              "about %s too little" % size_text(-capacity["bytes"]) if capacity["bytes"] else "none")
+    return "%s (limited by the disk of node %d)" % (amount, capacity["node"])
+
+
+def capacity_lines(plan: Json) -> list[str]:
+    if not plan.get("capacity"):
+        return []
+    lines = ["space for mail: " + capacity_text(plan["capacity"])]
+    if plan["after_loss"]:
+        lines.append("if node %d is lost: %s" % (plan["after_loss"]["lost"],
+                                                 capacity_text(plan["after_loss"])))
+    return lines + shortfalls(plan)[:NODES_SHOWN]
