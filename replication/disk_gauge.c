@@ -23,7 +23,7 @@ enum {
 	/* What a message, and a copy without any, weighs in addition to the bytes of mail. */
 	MESSAGE_ROW_BYTES = 256,
 	EMPTY_COPY_BYTES = 4096,
-	FREEING_MILLISECONDS = 60 * 1000,
+	FREEING_MAX_MILLISECONDS = 60 * 60 * 1000,
 	WAS_SHORT_MILLISECONDS = 10 * 60 * 1000,
 };
 
@@ -40,6 +40,7 @@ struct disk_gauge {
 	uint64_t *usage; /* of each partition; 0: there is no copy */
 	uint64_t counted_changes, next_count_ms;
 	uint64_t freeing_until_ms;
+	double bytes_per_usage; /* when no deleted copy occupied any space */
 	uint64_t short_until_ms, short_total_bytes, short_usable_bytes;
 };
 
@@ -62,7 +63,7 @@ static void count_partition(struct disk_gauge *g, struct store_snapshot *s, part
 		return;
 	if (applied.seq.v == 0) {
 		if (g->usage[p.v] != 0)
-			g->freeing_until_ms = clock_boot_ms() + FREEING_MILLISECONDS;
+			g->freeing_until_ms = clock_boot_ms() + FREEING_MAX_MILLISECONDS;
 		g->usage[p.v] = 0;
 	} else if (store_usages(s, p, add_account, &sum) == OK) {
 		g->usage[p.v] = sum;
@@ -108,12 +109,31 @@ static void count_usage(struct disk_gauge *g)
 		clock_boot_ms() + (thread_cpu_us() - began_us) * COUNT_REST_FACTOR / 1000;
 }
 
-static void list_copies(const struct disk_gauge *g, struct disk_report *r)
+/* The space of a deleted copy returns with a delay. Meanwhile the others would seem larger, and the
+ * node would give away more of them than it has to. */
+static void estimate_freeing(struct disk_gauge *g, struct disk_report *r)
+{
+	double usage = 0;
+
+	for (unsigned i = 0; i < r->count; i++)
+		usage += (double)r->copies[i].usage;
+	double live = usage * g->bytes_per_usage;
+
+	if (clock_boot_ms() < g->freeing_until_ms && live < (double)r->data_bytes) {
+		r->freeing_bytes = r->data_bytes - (uint64_t)live;
+	} else if (usage > 0) {
+		g->freeing_until_ms = 0;
+		g->bytes_per_usage = (double)r->data_bytes / usage;
+	}
+}
+
+static void list_copies(struct disk_gauge *g, struct disk_report *r)
 {
 	for (partition_id p = { 0 }; p.v < g->partitions; p.v++)
 		if (g->usage[p.v] != 0)
 			r->copies[r->count++] =
 				(struct disk_copy){ .partition = p, .usage = g->usage[p.v] };
+	estimate_freeing(g, r);
 	disk_report_divide(r);
 }
 
@@ -173,7 +193,6 @@ static void note_shortage(struct disk_gauge *g, struct disk_report *r)
 		g->short_until_ms = 0;
 	}
 	r->was_short = now_ms < g->short_until_ms;
-	r->is_freeing = now_ms < g->freeing_until_ms;
 }
 
 static uint64_t measure_disk(void *data)

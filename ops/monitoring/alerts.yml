@@ -316,7 +316,8 @@ groups:
           condition: A partition has fewer replicas than `cluster.copies`.
           description: >-
             One more node failure may make the accounts in these partitions unavailable. Start the
-            node that is down, or add a new node with `tidemark node join`.
+            node that is down, or add a new node with `tidemark node join`. If no disk has space for
+            the replicas, `tidemark status` names the one to enlarge.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcopiesmissing
           procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#replacing-a-node
 

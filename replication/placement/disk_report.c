@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <string.h>
 
-enum { FLAG_WAS_SHORT = 1, FLAG_FREEING = 2 };
+enum { FLAG_WAS_SHORT = 1 };
 /* Larger sizes are refused, so that a few of them can be added. */
 #define REPORT_MAX_BYTES (UINT64_C(1) << 60)
 
@@ -29,13 +29,12 @@ struct disk_report *disk_report_clone(const struct disk_report *r)
 
 void disk_report_divide(struct disk_report *r)
 {
-	double all = 1;
+	double all = 1, live = (double)(r->data_bytes - r->freeing_bytes);
 
 	for (unsigned i = 0; i < r->count; i++)
 		all += (double)r->copies[i].usage;
 	for (unsigned i = 0; i < r->count; i++)
-		r->copies[i].bytes =
-			(uint64_t)((double)r->data_bytes * (double)r->copies[i].usage / all);
+		r->copies[i].bytes = (uint64_t)(live * (double)r->copies[i].usage / all);
 }
 
 const struct disk_copy *disk_report_find(const struct disk_report *r, partition_id p)
@@ -69,8 +68,8 @@ void disk_report_put(struct buf *out, const struct disk_report *r)
 	put_size(out, r->log_bytes);
 	put_size(out, r->data_bytes);
 	put_size(out, r->state_bytes);
-	buf_put_varint(out,
-		       (r->was_short ? FLAG_WAS_SHORT : 0) | (r->is_freeing ? FLAG_FREEING : 0));
+	put_size(out, r->freeing_bytes);
+	buf_put_varint(out, r->was_short ? FLAG_WAS_SHORT : 0);
 	buf_put_varint(out, unit);
 	buf_put_varint(out, r->count);
 	for (unsigned i = 0; i < r->count; i++) {
@@ -115,16 +114,16 @@ int disk_report_take(struct span bytes, unsigned partitions, struct disk_report 
 
 	if (!take_size(&at, end, &head.total_bytes) || !take_size(&at, end, &head.free_bytes) ||
 	    !take_size(&at, end, &head.log_bytes) || !take_size(&at, end, &head.data_bytes) ||
-	    !take_size(&at, end, &head.state_bytes) || !varint_get(&at, end, &flags) ||
-	    !varint_get(&at, end, &unit) || !varint_get(&at, end, &count) ||
-	    head.state_bytes > head.data_bytes || unit > REPORT_MAX_BYTES / UINT16_MAX ||
+	    !take_size(&at, end, &head.state_bytes) || !take_size(&at, end, &head.freeing_bytes) ||
+	    !varint_get(&at, end, &flags) || !varint_get(&at, end, &unit) ||
+	    !varint_get(&at, end, &count) || head.state_bytes > head.data_bytes ||
+	    head.freeing_bytes > head.data_bytes || unit > REPORT_MAX_BYTES / UINT16_MAX ||
 	    count > partitions)
 		return ERR_BAD_INPUT;
 	struct disk_report *r = disk_report_new((unsigned)count);
 
 	*r = head;
 	r->was_short = (flags & FLAG_WAS_SHORT) != 0;
-	r->is_freeing = (flags & FLAG_FREEING) != 0;
 	r->count = (unsigned)count;
 	if (!take_copies(at, end, unit, partitions, r)) {
 		free(r);
@@ -149,7 +148,6 @@ uint64_t disk_margin_bytes(const struct disk_report *r, enum disk_margin m)
 	static const struct {
 		unsigned reserves, percent;
 	} margins[] = {
-		[MARGIN_LAST_RESORT] = { 3, 0 },
 		[MARGIN_SHORT] = { 3, 5 },
 		[MARGIN_NEEDED] = { 4, 10 },
 		[MARGIN_BALANCE] = { 5, 20 },

@@ -16,26 +16,26 @@ struct disk_copy {
 /* One allocation: free() it. */
 struct disk_report {
 	uint64_t total_bytes;
-	uint64_t free_bytes;  /* excluding the reserve */
-	uint64_t log_bytes;   /* which a nearly full node gives up */
-	uint64_t data_bytes;  /* state/, bulk/ and the search index */
-	uint64_t state_bytes; /* the part of that which a repair copies */
-	bool was_short;       /* lately, so it gets no replicas merely for balance */
-	bool is_freeing;      /* it has just deleted a copy, whose space returns with a delay */
+	uint64_t free_bytes;    /* excluding the reserve */
+	uint64_t log_bytes;     /* which a nearly full node gives up */
+	uint64_t data_bytes;    /* state/, bulk/ and the search index */
+	uint64_t state_bytes;   /* the part of that which a repair copies */
+	uint64_t freeing_bytes; /* the part that deleted copies still occupy */
+	bool was_short;         /* lately, so it gets no replicas merely for balance */
 	unsigned count;
 	struct disk_copy copies[]; /* on the disk, including unused ones; by rising partition */
 };
 
 /* Returns a zeroed report with space for `capacity` copies. */
 struct disk_report *disk_report_new(unsigned capacity);
-/* Estimates the copies' bytes, by dividing `data_bytes` in proportion to their usage. */
+/* Estimates the copies' bytes, by dividing the live data in proportion to their usage. */
 void disk_report_divide(struct disk_report *r);
 /* Accepts NULL. */
 struct disk_report *disk_report_clone(const struct disk_report *r);
 /* Returns NULL if the disk has no copy of `p`. */
 const struct disk_copy *disk_report_find(const struct disk_report *r, partition_id p);
 
-/* The wire format consists of varints: the five sizes, flags, a unit and the count. Each copy
+/* The wire format consists of varints: the six sizes, flags, a unit and the count. Each copy
  * follows with the distance of its partition as a varint, and its usage in units (2, big-endian).
  * Further bytes are ignored. */
 void disk_report_put(struct buf *out, const struct disk_report *r);
@@ -44,10 +44,9 @@ int disk_report_take(struct span bytes, unsigned partitions, struct disk_report 
 
 /* The distance between these margins keeps replicas from moving back and forth. */
 enum disk_margin {
-	MARGIN_LAST_RESORT, /* remains after a missing copy that fits nowhere else */
-	MARGIN_SHORT,       /* with less, a node is short of space and gives replicas away */
-	MARGIN_NEEDED,      /* remains after a necessary move, in addition to space for a repair */
-	MARGIN_BALANCE,     /* the same for a move that only improves the balance */
+	MARGIN_SHORT,   /* with less, a node is short of space; remains after any move */
+	MARGIN_NEEDED,  /* remains after a necessary move, in addition to space for a repair */
+	MARGIN_BALANCE, /* the same for a move that only improves the balance */
 };
 uint64_t disk_margin_bytes(const struct disk_report *r, enum disk_margin m);
 /* Returns what the node could use if it stored nothing. Other programs may share its disk. */

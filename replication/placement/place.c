@@ -382,9 +382,9 @@ static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum cho
 	switch (choice) {
 	case CHOICE_REGULAR: return may_sit(a, p, spot) && !may_wait && has_space_for(a, p, spot);
 	case CHOICE_HOLDER: return is_holder && has_space_for(a, p, spot);
-	case CHOICE_TIGHT: return may_sit(a, p, spot) && place_fits(a, p, spot, MARGIN_LAST_RESORT);
+	case CHOICE_TIGHT: return may_sit(a, p, spot) && place_fits(a, p, spot, MARGIN_SHORT);
 	case CHOICE_OTHER_ZONE: return has_space_for(a, p, spot);
-	case CHOICE_OTHER_ZONE_TIGHT: return place_fits(a, p, spot, MARGIN_LAST_RESORT);
+	case CHOICE_OTHER_ZONE_TIGHT: return place_fits(a, p, spot, MARGIN_SHORT);
 	case CHOICE_ALL_SCARCE:
 		return has_scarce_leader(a, p) && (n->disk == NULL || place_has_copy(a, p, spot));
 	case CHOICES: break;

@@ -121,7 +121,8 @@ struct place_forecast *place_forecast(const struct place_input *in, struct place
 		uint64_t mean_bytes = a.all_bytes / in->partitions;
 
 		n->share = a.spots[spot].share;
-		n->lacks_space = !a.spots[spot].node->is_unmeasured && n->planned + 1 < n->share + (f->unplaced > 0) &&
+		n->lacks_space = !a.spots[spot].node->is_unmeasured &&
+				 n->planned + 1 < n->share + (f->unplaced > 0) &&
 				 !place_takes_bytes(&a, spot, 2 * mean_bytes, MARGIN_BALANCE);
 	}
 	f->capacity = place_capacity_of(&a, a.all_bytes);

@@ -12,19 +12,19 @@ struct place_capacity {
 };
 
 struct place_node_forecast {
-	unsigned share;      /* the replicas that its weight calls for */
-	unsigned planned;    /* the replicas that it will have */
-	unsigned arriving;   /* of these, it is not a member yet */
-	unsigned leaving;    /* it is a member, and will not remain one */
-	bool lacks_space;    /* it stays below its share for that reason */
+	unsigned share;    /* the replicas that its weight calls for */
+	unsigned planned;  /* the replicas that it will have */
+	unsigned arriving; /* of these, it is not a member yet */
+	unsigned leaving;  /* it is a member, and will not remain one */
+	bool lacks_space;  /* it stays below its share for that reason */
 };
 
 struct place_forecast {
-	uint64_t moving_bytes;  /* of all arriving replicas */
-	unsigned unplaced;      /* partitions with a replica that fits nowhere, */
+	uint64_t moving_bytes; /* of all arriving replicas */
+	unsigned unplaced;     /* partitions with a replica that fits nowhere, */
 	uint64_t unplaced_bytes;
-	unsigned missing;       /* of which so many stay under-replicated */
-	unsigned crowded;       /* partitions that break G3 for lack of space */
+	unsigned missing; /* of which so many stay under-replicated */
+	unsigned crowded; /* partitions that break G3 for lack of space */
 	struct place_capacity capacity;
 	struct place_capacity after_loss; /* of the node whose loss costs most: */
 	node_id lost;

@@ -40,7 +40,8 @@ static struct place_size cost_of(const struct place *a, unsigned p, uint32_t spo
 	double lacking = 1 - (double)copy->usage / (double)size.usage;
 
 	return (struct place_size){ .bytes = (uint64_t)((double)size.bytes * lacking),
-				    .repair_bytes = (uint64_t)((double)size.repair_bytes * lacking) };
+				    .repair_bytes =
+					    (uint64_t)((double)size.repair_bytes * lacking) };
 }
 
 bool place_has_current_copy(const struct place *a, unsigned p, uint32_t spot)
@@ -118,7 +119,8 @@ static void estimate_sizes(struct place *a)
 	for (unsigned p = 0; p < a->in->partitions; p++) {
 		if (known > 0 && reports[p] == 0 && !has_reporting_member(a, &a->in->configs[p]))
 			a->sizes[p] =
-				(struct place_size){ .bytes = sum.bytes / known, .repair_bytes = sum.repair_bytes / known };
+				(struct place_size){ .bytes = sum.bytes / known,
+						     .repair_bytes = sum.repair_bytes / known };
 		if (a->sizes[p].bytes < a->smallest_bytes)
 			a->smallest_bytes = a->sizes[p].bytes;
 		a->all_bytes += a->sizes[p].bytes;
@@ -134,7 +136,9 @@ void place_measure(struct place *a)
 		const struct configuration *c = &a->in->configs[p];
 
 		for (unsigned i = 0; a->sizes[p].bytes > 0 && i < c->follower_count + 2; i++) {
-			node_id holder = i == 0 ? c->leader : i == 1 ? c->learner : c->followers[i - 2];
+			node_id holder = i == 0   ? c->leader
+					 : i == 1 ? c->learner
+						  : c->followers[i - 2];
 			uint32_t spot = place_spot_of(a, holder);
 
 			if (spot != NOBODY)
@@ -155,7 +159,7 @@ static bool has_space(const struct place_spot *s, struct place_size more, enum d
 		return false;
 	uint64_t needed = s->charged.bytes + more.bytes + disk_margin_bytes(disk, m);
 
-	if (m != MARGIN_LAST_RESORT)
+	if (m != MARGIN_SHORT)
 		needed += disk->state_bytes + s->charged.repair_bytes + more.repair_bytes;
 	return needed <= disk->free_bytes;
 }
@@ -164,7 +168,8 @@ bool place_fits(const struct place *a, unsigned p, uint32_t spot, enum disk_marg
 {
 	bool is_paid = place_holds(&a->in->configs[p], a->spots[spot].id);
 
-	return has_space(&a->spots[spot], is_paid ? (struct place_size){ 0 } : cost_of(a, p, spot), m);
+	return has_space(&a->spots[spot], is_paid ? (struct place_size){ 0 } : cost_of(a, p, spot),
+			 m);
 }
 
 bool place_takes_bytes(const struct place *a, uint32_t spot, uint64_t bytes, enum disk_margin m)
@@ -176,10 +181,10 @@ uint64_t place_excess_bytes(const struct place *a, uint32_t spot)
 {
 	const struct disk_report *disk = disk_of(a, spot);
 
-	if (disk == NULL || !disk_report_is_short(disk) || disk->is_freeing)
+	if (disk == NULL || !disk_report_is_short(disk))
 		return 0;
 	uint64_t wanted = disk_margin_bytes(disk, MARGIN_NEEDED) + a->spots[spot].charged.bytes;
-	uint64_t expected = disk->free_bytes + disk->log_bytes;
+	uint64_t expected = disk->free_bytes + disk->log_bytes + disk->freeing_bytes;
 
 	for (unsigned i = 0; i < disk->count; i++)
 		if (!place_sits_at(a, disk->copies[i].partition.v, spot))

@@ -15,6 +15,19 @@ enum {
 	DISK_CHANGE_PART = 20,
 };
 
+/* A replica that was to catch up from that copy may not fit any more. */
+static bool has_lost_planned_copy(const struct placer *p, const struct known_node *n,
+				  const struct disk_report *now)
+{
+	for (unsigned i = 0; p->elected && i < n->disk->count; i++) {
+		partition_id id = n->disk->copies[i].partition;
+
+		if (disk_report_find(now, id) == NULL && place_wants(&p->plan[id.v], n->row.id))
+			return true;
+	}
+	return false;
+}
+
 void placer_on_disk(struct placer *p, node_id node, struct disk_report **report)
 {
 	struct known_node *n = placer_find(p, node);
@@ -25,7 +38,8 @@ void placer_on_disk(struct placer *p, node_id node, struct disk_report **report)
 		free(r);
 		return;
 	}
-	if (n->disk == NULL || disk_report_is_short(n->disk) != disk_report_is_short(r))
+	if (n->disk == NULL || disk_report_is_short(n->disk) != disk_report_is_short(r) ||
+	    has_lost_planned_copy(p, n, r))
 		p->stale = true;
 	p->has_new_reports = true;
 	free(n->disk);
@@ -41,7 +55,8 @@ static bool knows_reports(const struct placer *p, const struct known_node *n)
 /* A node whose reports never arrive is finally treated like one of an older release. */
 static bool awaits_report(const struct placer *p, const struct known_node *n)
 {
-	uint64_t round_ms = (uint64_t)p->node_count * PLACER_TICK_MILLISECONDS / REPORTS_MAX_PER_TICK;
+	uint64_t round_ms =
+		(uint64_t)p->node_count * PLACER_TICK_MILLISECONDS / REPORTS_MAX_PER_TICK;
 
 	return n->disk == NULL && knows_reports(p, n) &&
 	       (n->back_ms == 0 || p->now_ms < n->back_ms + FIRST_REPORT_MILLISECONDS + round_ms);
@@ -70,7 +85,8 @@ static void send_reports(struct placer *p)
 	for (unsigned i = 0; i < p->node_count && sent < REPORTS_MAX_PER_TICK; i++) {
 		struct known_node *n = &p->nodes[p->next_recipient++ % p->node_count];
 
-		if (n == self || !knows_reports(p, n) || !placer_is_here(p, n) || p->now_ms < n->next_report_ms)
+		if (n == self || !knows_reports(p, n) || !placer_is_here(p, n) ||
+		    p->now_ms < n->next_report_ms)
 			continue;
 		p->options.send_report(p->options.data, n->row.id, self->disk);
 		/* A node that has just started may not be connected yet. */
@@ -118,6 +134,10 @@ void placer_disks_tick(struct placer *p)
 		bool is_scarce = o->is_scarce != NULL && o->is_scarce(o->data, n->row.id);
 		bool is_unmeasured = awaits_report(p, n);
 
+		if (o->send_report != NULL && !knows_reports(p, n)) { /* it was downgraded */
+			free(n->disk);
+			n->disk = NULL;
+		}
 		p->stale |= is_scarce != n->is_scarce || is_unmeasured != n->is_unmeasured;
 		n->is_scarce = is_scarce;
 		n->is_unmeasured = is_unmeasured;

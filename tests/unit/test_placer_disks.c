@@ -20,6 +20,7 @@ struct machine {
 	uint64_t revision;
 	uint64_t total, foreign; /* bytes of the disk, and of other programs on it */
 	uint64_t copies[PARTITIONS];
+	uint64_t freeing; /* of deleted copies; a part returns each second */
 	unsigned unused_seconds[PARTITIONS];
 	unsigned was_short_seconds;
 	uint64_t dead_since_ms;
@@ -47,7 +48,7 @@ struct site {
 
 static uint64_t data_of(const struct machine *m)
 {
-	uint64_t sum = 0;
+	uint64_t sum = m->freeing;
 
 	for (unsigned p = 0; p < PARTITIONS; p++)
 		sum += m->copies[p];
@@ -76,6 +77,7 @@ static void report(struct site *s, unsigned node)
 	r->total_bytes = m->total;
 	r->free_bytes = free_of(m);
 	r->data_bytes = data_of(m);
+	r->freeing_bytes = m->freeing;
 	r->state_bytes = r->data_bytes / 100 * s->state_percent;
 	for (uint16_t p = 0; p < PARTITIONS; p++)
 		if (m->copies[p] > 0)
@@ -152,15 +154,18 @@ static void update_copies(struct site *s, unsigned node)
 
 	for (unsigned p = 0; p < PARTITIONS; p++) {
 		const struct configuration *c = &s->configs[p];
-		bool may_drop = c->follower_count >= 2 || m->was_short_seconds > 0;
+		bool may_drop = c->follower_count >= 2 || site_is_scarce(s, m->row.id);
 
 		if (configuration_has_member(c, m->row.id))
 			m->copies[p] = s->sizes[p];
-		if (place_holds(c, m->row.id) || !may_drop)
+		if (place_holds(c, m->row.id) || !may_drop) {
 			m->unused_seconds[p] = 0;
-		else if (++m->unused_seconds[p] > DROP_SECONDS)
+		} else if (++m->unused_seconds[p] > DROP_SECONDS) {
+			m->freeing += m->copies[p];
 			m->copies[p] = 0;
+		}
 	}
+	m->freeing = m->freeing < GB / 16 ? 0 : m->freeing - m->freeing / 8;
 	m->was_short_seconds -= m->was_short_seconds > 0;
 }
 
@@ -242,7 +247,8 @@ static uint64_t site_silent_since(void *data, node_id node)
 {
 	const struct site *s = data;
 
-	return s->machines[node.v].dead_since_ms != 0 ? s->machines[node.v].dead_since_ms : s->now_ms;
+	return s->machines[node.v].dead_since_ms != 0 ? s->machines[node.v].dead_since_ms
+						      : s->now_ms;
 }
 
 static void site_send_report(void *data, node_id to, const struct disk_report *r)
@@ -289,7 +295,8 @@ static void add_machine(struct site *s, uint64_t gigabytes, char zone)
 
 static void set_mail(struct site *s, uint64_t gigabytes)
 {
-	for (unsigned p = 0; p < PARTITIONS; p++) /* between a half and one and a half of the mean */
+	for (unsigned p = 0; p < PARTITIONS;
+	     p++) /* between a half and one and a half of the mean */
 		s->sizes[p] = gigabytes * GB / PARTITIONS * (128 + p * 37 % 256) / 256;
 }
 
@@ -363,7 +370,7 @@ static unsigned longest_delay(const struct site *s)
 	for (unsigned node = 1; node <= s->node_count; node++)
 		if (s->machines[node].was_short_seconds > seconds)
 			seconds = s->machines[node].was_short_seconds;
-	return seconds + DROP_SECONDS + 10;
+	return seconds + 2 * DROP_SECONDS;
 }
 
 /* Waits until nothing has moved for longer than any delay. Another placer must then agree. */
@@ -707,16 +714,17 @@ START_TEST(a_cut_or_foreign_report_is_refused)
 	struct disk_report *r = disk_report_new(2), *taken = NULL;
 	struct buf wire = { 0 };
 
-	*r = (struct disk_report){ .data_bytes = 4 * GB, .is_freeing = true, .count = 2 };
+	*r = (struct disk_report){ .data_bytes = 4 * GB, .was_short = true, .count = 2 };
 	r->copies[0] = (struct disk_copy){ .partition = { 3 }, .usage = GB };
 	r->copies[1] = (struct disk_copy){ .partition = { 9 }, .usage = 3 * GB };
 	disk_report_put(&wire, r);
 	for (size_t bytes = 0; bytes < wire.bytes; bytes++)
-		ck_assert_int_eq(disk_report_take(span_of(wire.at, bytes), 10, &taken), ERR_BAD_INPUT);
+		ck_assert_int_eq(disk_report_take(span_of(wire.at, bytes), 10, &taken),
+				 ERR_BAD_INPUT);
 	ck_assert_int_eq(disk_report_take(buf_span(&wire), 9, &taken), ERR_BAD_INPUT);
 	buf_puts(&wire, "of a later release");
 	ck_assert_int_eq(disk_report_take(buf_span(&wire), 10, &taken), OK);
-	ck_assert(taken->is_freeing && !taken->was_short);
+	ck_assert(taken->was_short);
 	ck_assert_uint_eq((disk_report_find(taken, (partition_id){ 9 })->bytes + GB / 2) / GB, 3);
 	ck_assert_ptr_null(disk_report_find(taken, (partition_id){ 4 }));
 	buf_free(&wire);

@@ -8,6 +8,9 @@
  *   POST /cluster/accept        after `ops/cluster recover`: what etcd holds now is right. Where
  *                               the node may not look yet: {"etcd":"https://HOST:PORT"}
  *
+ *   GET  /cluster/plan          what will move, or what would after a change
+ *   POST /cluster/balance       {"by":"size"|"count"}
+ *   POST /cluster/weights/ID    {"bytes":N|null}
  *   POST /cluster/finalize      every node speaks this version's protocol: use it
  *
  * The POSTs answer 204 once the coordinator has it; 404 (no such node), 409 (not so: why), 503. */

@@ -82,7 +82,7 @@ COMMAND = Command(
      Verb("drain", "move all partitions off a node", "cluster.changes:drain",
           """Moves all partitions from the node to other nodes, and returns when the node is
           empty. The command refuses to drain the node if fewer nodes than cluster.min-insync
-          would remain.""" + NEEDS_ETCD, (),
+          would remain, or if the partitions do not fit on their disks.""" + NEEDS_ETCD, (),
           (NODE, Option("--undo", "", "Cancel a drain that is in progress or has finished.")),
           PROCESSES),
      Verb("remove", "remove a drained or lost node", "cluster.changes:remove",
