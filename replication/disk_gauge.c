@@ -163,7 +163,7 @@ static void measure_files(const struct db *db, const struct room_figures *room,
 	r->state_bytes = state_figure(db, "rocksdb.total-sst-files-size") +
 			 state_figure(db, "rocksdb.total-blob-file-size");
 	r->data_bytes = r->state_bytes + bulk.bytes + index.index.disk_bytes;
-	/* The log's figure includes landing files. Its rows that are only in memory will be data. */
+	/* The log's figure includes landing files. Its rows in the memtables will be data. */
 	uint64_t rows = log.disk_bytes - MIN(log.disk_bytes, bulk.landing_bytes);
 	uint64_t unflushed = MIN(rows, state_figure(db, "rocksdb.cur-size-all-mem-tables"));
 

@@ -50,6 +50,9 @@ class Growing(Cluster):
     def wait_ready(self, _node):
         pass
 
+    def announce_moves(self, _node):
+        pass
+
     def wait(self, _seconds, _question):
         pass
 

@@ -6,7 +6,7 @@
  * What is simulated, and how: a leader or follower that dies is replaced by one swap after a second
  * (R4, R5); a step that was ordered is a swap; a copy takes the time that the bandwidth of its
  * leader allows (cluster.snapshot-bandwidth), which all copies from there share. With mixed
- * sizes, the disks have 1, 2, 4 or 8 TB, and each node reports its disk when its replicas change. */
+ * sizes, the disks have 1, 2, 4 or 8 TB, and a node reports when its replicas change. */
 #include "tests/unit/placer_fixture.h"
 
 #include "storage/base/limits.h"

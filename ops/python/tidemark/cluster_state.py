@@ -403,7 +403,7 @@ class Cluster:
         if node not in [n["id"] for n in self.plan.get("nodes", [])]:
             yield "the disk of node %d is not known yet" % node, None, ""
         elif moves:
-            yield "the partitions are not balanced yet: " + placement.moves_text(self.plan), None, ""
+            yield "not balanced yet: " + placement.moves_text(self.plan), None, ""
 
     def upgraded(self) -> Iterator[Reason]:
         """A node that is old itself would call what it speaks final, which changes nothing."""

@@ -3,6 +3,7 @@ schema Placement of the admin API, which nodes before 0.16.0 lack."""
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Optional
 
 from tidemark.admin import Admin, Json, Refused
@@ -10,7 +11,7 @@ from tidemark.messages import Trouble, say
 from tidemark.terminal import size_text
 from tidemark.waiting import wait_for
 
-COMPLETE_SECONDS = 30
+COMPLETE_SECONDS = 15
 NODES_SHOWN = 8
 
 
@@ -58,6 +59,12 @@ def say_moves(plan: Optional[Json]) -> None:
         say(line)
 
 
+def announce_moves(admin: Admin) -> None:
+    """This is only information, so a node that does not answer fails no command."""
+    with suppress(Trouble):
+        say_moves(fetch_plan(admin))
+
+
 def announce_drain(admin: Admin, node: int) -> None:
     """Says what the drain will move, or refuses it."""
     plan = fetch_plan(admin, "?drain=%d" % node)
@@ -82,9 +89,9 @@ def node_without_space(plan: Json) -> int:
 
 
 def capacity_text(capacity: Json) -> str:
-    amount = ("about %s more" % size_text(capacity["bytes"]) if capacity["bytes"] > 0 else
-              "about %s too little" % size_text(-capacity["bytes"]) if capacity["bytes"] else "none")
-    return "%s (limited by the disk of node %d)" % (amount, capacity["node"])
+    return "about %s %s (limited by the disk of node %d)" % (
+        size_text(abs(capacity["bytes"])), "more" if capacity["bytes"] >= 0 else "too little",
+        capacity["node"])
 
 
 def capacity_lines(plan: Json) -> list[str]:

@@ -84,7 +84,7 @@ def add_node(cluster: Cluster) -> int:
         cluster.start(node)
         cluster.wait_ready(node)
         say("node %d is running; rebalancing the partitions" % node)
-        placement.say_moves(placement.fetch_plan(cluster.place.admin(node)))
+        cluster.announce_moves(node)
         cluster.wait(HOUR, "balanced:%d" % node)
         os.remove(adding)
     return node

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import secrets
 
-from tidemark import cluster_wait, programs
+from tidemark import cluster_wait, placement, programs
 from tidemark.cluster import configuration, console
 from tidemark.cluster.cold_trial import cold_section
 from tidemark.cluster.place import CONSOLE, Place
@@ -44,6 +44,9 @@ class Cluster:
 
     def wait(self, seconds: float, question: str) -> None:
         cluster_wait.wait(self.look(), seconds, question)
+
+    def announce_moves(self, node: int) -> None:
+        placement.announce_moves(self.place.admin(node))
 
     # ---- nodes ----
 

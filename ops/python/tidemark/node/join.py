@@ -54,7 +54,7 @@ def run(node: Node, said: Said) -> int:
     become_node(node, said)
     say("starting the node")
     node.start()
-    placement.say_moves(placement.fetch_plan(node.admin))
+    placement.announce_moves(node.admin)
     wait_joined(node)
     explain_jmap(machine, said)
     if sys.stderr.isatty():
