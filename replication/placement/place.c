@@ -480,11 +480,9 @@ static void shed_from(struct place *a, uint32_t from, uint64_t least_bytes)
 /* Large partitions move first, so that fewer do. Tiny ones would free nothing. */
 static void shed(struct place *a)
 {
-	uint64_t mean_bytes = a->all_bytes / a->in->partitions;
-
 	for (uint32_t spot = 0; spot < a->spot_count; spot++) {
-		shed_from(a, spot, mean_bytes / 2 + 1);
-		shed_from(a, spot, mean_bytes / 16 + 1);
+		shed_from(a, spot, a->mean_bytes / 2 + 1);
+		shed_from(a, spot, a->mean_bytes / 16 + 1);
 	}
 }
 

@@ -118,12 +118,11 @@ struct place_forecast *place_forecast(const struct place_input *in, struct place
 		count_partition(&a, p, &plan[p], f);
 	for (uint32_t spot = 0; spot < a.spot_count; spot++) {
 		struct place_node_forecast *n = forecast_of(in, f, a.spots[spot].id);
-		uint64_t mean_bytes = a.all_bytes / in->partitions;
 
 		n->share = a.spots[spot].share;
 		n->lacks_space = !a.spots[spot].node->is_unmeasured &&
 				 n->planned + 1 < n->share + (f->unplaced > 0) &&
-				 !place_takes_bytes(&a, spot, 2 * mean_bytes, MARGIN_BALANCE);
+				 !place_takes_bytes(&a, spot, 2 * a.mean_bytes, MARGIN_BALANCE);
 	}
 	f->capacity = place_capacity_of(&a, a.all_bytes);
 	if (f->capacity.limit.v != 0)

@@ -53,7 +53,7 @@ struct place {
 	struct replica_sets sets;
 	unsigned fair_load;       /* the load of a spot if all had the same, rounded down */
 	struct place_size *sizes; /* of each partition */
-	uint64_t all_bytes, smallest_bytes;
+	uint64_t all_bytes, mean_bytes, smallest_bytes;
 };
 
 /* Finds the spots and zones. */

@@ -125,6 +125,7 @@ static void estimate_sizes(struct place *a)
 			a->smallest_bytes = a->sizes[p].bytes;
 		a->all_bytes += a->sizes[p].bytes;
 	}
+	a->mean_bytes = known == 0 ? 0 : sum.bytes / known;
 	free(reports);
 }
 

@@ -11,6 +11,7 @@ enum {
 	REPORT_MILLISECONDS = 1000,
 	REPORT_COPIES_PER_MILLISECOND = 3, /* limits a large report to about 10 kB/s */
 	FIRST_REPORT_MILLISECONDS = 5000,
+	RECORD_REPEAT_MILLISECONDS = 5000,
 	/* Some file systems change their size with their contents. */
 	DISK_CHANGE_PART = 20,
 };
@@ -121,7 +122,7 @@ static void record_disk(struct placer *p, struct known_node *n)
 				       .node = n->row };
 
 	row.node.disk_bytes = disk_for_row(p, n);
-	n->next_record_ms = p->now_ms + PLACER_REPEAT_MILLISECONDS * 5;
+	n->next_record_ms = p->now_ms + RECORD_REPEAT_MILLISECONDS;
 	(void)c->write(c, &row); /* otherwise it is repeated */
 }
 

@@ -92,8 +92,8 @@ struct admin_options {
 	 * or NULL: a loop does not answer. */
 	json_t *(*cluster)(void *data);
 	json_t *(*cluster_owner)(void *data, const char *account);
-	/* Returns OK and a Placement for the caller, ERR_NOT_FOUND for an unknown node,
-	 * ERR_UNSUPPORTED without a cluster, or ERR_BUSY. May be NULL. */
+	/* Returns OK and a Placement for the caller, ERR_NOT_FOUND for an unknown node, or
+	 * ERR_BUSY. A standalone server has an empty plan. May be NULL. */
 	int (*cluster_plan)(void *data, const struct admin_preview *change, json_t **ret);
 	/* Returns this node's summary (server/status/node_summary.h), which the caller owns. */
 	json_t *(*summary)(void *data);

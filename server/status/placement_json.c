@@ -63,15 +63,25 @@ static int assume(struct placer_survey *s, const struct admin_preview *change)
 	return change->drained == 0 ? OK : ERR_NOT_FOUND;
 }
 
-int placement_preview(struct node *n, const struct admin_preview *change, json_t **ret)
+static int preview(struct placer_survey *s, const struct admin_preview *change, json_t **ret)
 {
-	if (node_placer(n) == NULL)
-		return ERR_UNSUPPORTED;
-	struct cluster_view *v = cluster_view_take(n);
-	int rc = v == NULL || v->survey == NULL ? ERR_BUSY : assume(v->survey, change);
+	int rc = assume(s, change);
 
 	if (rc == OK)
-		*ret = placement_json(v->survey);
+		*ret = placement_json(s);
+	return rc;
+}
+
+int placement_preview(struct node *n, const struct admin_preview *change, json_t **ret)
+{
+	struct place_wanted nothing = { 0 };
+	struct placer_survey alone = { .is_complete = true, .copies = 1, .plan = &nothing };
+
+	if (node_placer(n) == NULL)
+		return preview(&alone, change, ret);
+	struct cluster_view *v = cluster_view_take(n);
+	int rc = v == NULL || v->survey == NULL ? ERR_BUSY : preview(v->survey, change, ret);
+
 	cluster_view_free(&v);
 	return rc;
 }

@@ -78,7 +78,7 @@ def test_answers_are_as_described(far, panels, ann):
         if method != "get":
             continue
         status, said = panel.call(method, filled(path.replace("{name}/{id}", "{name}/" + chunk)))
-        assert status == 200 or path in ("/readyz", "/cluster/plan"), (path, said)
+        assert status == 200 or path == "/readyz", (path, said)
         (kind, content), = page["responses"][str(status)]["content"].items()
         assert kind.startswith("text/") == isinstance(said, str), path
         assert faults(content["schema"], said, panel.doc) == [], path

@@ -64,7 +64,7 @@ static uint64_t free_of(const struct machine *m)
 
 static bool site_is_scarce(void *data, node_id node)
 {
-	return free_of(&((struct site *)data)->machines[node.v]) < 2 * ROOM_RESERVE_MAX_BYTES;
+	return free_of(&((struct site *)data)->machines[node.v]) / 2 < ROOM_RESERVE_MAX_BYTES;
 }
 
 /* The report takes the way that it takes between nodes. */
@@ -79,9 +79,10 @@ static void report(struct site *s, unsigned node)
 	r->data_bytes = data_of(m);
 	r->freeing_bytes = m->freeing;
 	r->state_bytes = r->data_bytes / 100 * s->state_percent;
-	for (uint16_t p = 0; p < PARTITIONS; p++)
+	for (unsigned p = 0; p < PARTITIONS; p++)
 		if (m->copies[p] > 0)
-			r->copies[r->count++] = (struct disk_copy){ { p }, m->copies[p], 0 };
+			r->copies[r->count++] =
+				(struct disk_copy){ { (uint16_t)p }, m->copies[p], 0 };
 	if (disk_report_is_short(r))
 		m->was_short_seconds = 600;
 	r->was_short = m->was_short_seconds > 0;
@@ -188,7 +189,7 @@ static int site_write(struct coordinator *c, const struct coordinator_row *row)
 {
 	struct site *s = (struct site *)c;
 
-	ck_assert_uint_lt(s->write_count, 2 * NODES_MAX);
+	ck_assert(s->write_count < 2 * NODES_MAX);
 	s->writes[s->write_count++] = *row;
 	return OK;
 }
@@ -311,9 +312,10 @@ static struct site *site_new(bool by_size, const unsigned *gigabytes, const char
 	s->meta = (struct cluster_meta){ .protocol = FEATURE_DISKS, .by_size = by_size };
 	s->meta_revision = ++s->revision;
 	for (unsigned i = 0; gigabytes[i] != 0; i++)
-		add_machine(s, gigabytes[i], zones == NULL ? 'a' : zones[i]);
-	for (uint16_t p = 0; p < PARTITIONS; p++) {
-		s->configs[p] = place_initial((partition_id){ p }, PARTITIONS, s->node_count, 3);
+		add_machine(s, gigabytes[i], *(zones == NULL ? "a" : &zones[i]));
+	for (unsigned p = 0; p < PARTITIONS; p++) {
+		s->configs[p] =
+			place_initial((partition_id){ (uint16_t)p }, PARTITIONS, s->node_count, 3);
 		s->configs[p].version = 1;
 	}
 	set_mail(s, mail_gigabytes);

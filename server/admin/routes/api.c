@@ -635,7 +635,7 @@ static const struct operation operations[] = {
 	{ "GET", "/cluster/plan", cluster_get_plan, .roles = FOR_READ_ONLY,
 	  .summary =
 		  "Get the moves that are due, or that a change would cause. It changes nothing.",
-	  .query = plan_query, .answer = "Placement", .faults = "400 404 409 503" },
+	  .query = plan_query, .answer = "Placement", .faults = "400 404 503" },
 	{ "POST", "/cluster/balance", cluster_post_balance,
 	  .audit = "set the cluster to balance by {.by}",
 	  .summary = "Place replicas in proportion to the nodes' weights, or in equal numbers.",
