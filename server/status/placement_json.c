@@ -11,7 +11,7 @@
 static json_t *capacity_json(struct place_capacity c, node_id lost)
 {
 	if (c.limit.v == 0)
-		return json_null();
+		return NULL;
 	return json_pack("{s:I, s:I, s:o*}", "bytes", (json_int_t)c.bytes, "node",
 			 (json_int_t)c.limit.v, "lost", lost.v == 0 ? NULL : json_integer(lost.v));
 }
@@ -39,7 +39,7 @@ static json_t *shares_json(const struct placer_survey *s, const struct place_for
 json_t *placement_json(struct placer_survey *s)
 {
 	struct place_forecast *f = placer_survey_forecast(s);
-	json_t *j = json_pack("{s:s, s:b, s:I, s:i, s:I, s:i, s:i, s:o, s:o, s:o}", "by",
+	json_t *j = json_pack("{s:s, s:b, s:I, s:i, s:I, s:i, s:i, s:o*, s:o*, s:o}", "by",
 			      s->by_size ? "size" : "count", "complete", s->is_complete,
 			      "moving_bytes", (json_int_t)f->moving_bytes, "unplaced",
 			      (int)f->unplaced, "unplaced_bytes", (json_int_t)f->unplaced_bytes,

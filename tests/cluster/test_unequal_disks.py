@@ -154,7 +154,7 @@ def test_an_upgrade_rebalances_nothing_until_the_operator_says_so(make_cluster):
     for node in 2, 3, 4:
         cluster.restart(node)
     cluster.ops("finalize")
-    plan = wait_for_plan(cluster, lambda plan: plan["capacity"], "measured")
+    plan = wait_for_plan(cluster, lambda plan: "capacity" in plan, "measured")
     assert plan["by"] == "count" and [n["planned"] for n in plan["nodes"]] == [24] * 4
     assert "balance size" in ops(cluster, 1, "node", "weight", "1T", code=1)
     assert ops(cluster, 1, "node", "balance", "size", "--dry-run")["nodes"][3]["arriving"] == 8

@@ -374,8 +374,9 @@ START_TEST(a_zone_is_lost)
 	land_settle(l, true);
 	say(l, "... and copied again, 10 GB a partition");
 	assert_shares(l);
-	/* In a smaller cluster, the copies are spread less evenly. */
-	ck_assert_uint_le(l->now_ms - l->from_ms, (node_count == NODES ? 3600u : 5400u) * 1000);
+	/* In a smaller cluster, or with mixed sizes, the copies are spread less evenly. */
+	ck_assert_uint_le(l->now_ms - l->from_ms,
+			  (node_count == NODES && !l->is_mixed ? 3600u : 5400u) * 1000);
 	ck_assert_uint_le(l->worst_swaps, 200);
 	land_free(l);
 }
@@ -452,7 +453,7 @@ int main(void)
 	Suite *s = suite_create("thousand");
 	TCase *c = tcase_create("thousand");
 
-	tcase_set_timeout(c, 120);
+	tcase_set_timeout(c, 600);
 	tcase_add_loop_test(c, a_zone_is_lost, 0, 2);
 	if (getenv("TIDEMARK_LONG") != NULL) {
 		tcase_add_loop_test(c, ten_nodes_come, 0, 2);

@@ -85,7 +85,7 @@ def missing_copies(plan: Json) -> Iterator[str]:
 
 def node_without_space(plan: Json) -> int:
     lacking = [n["id"] for n in plan["nodes"] if n["lacks_space"]]
-    return int(lacking[0] if lacking else (plan["capacity"] or {}).get("node", 0))
+    return int(lacking[0] if lacking else plan.get("capacity", {}).get("node", 0))
 
 
 def capacity_text(capacity: Json) -> str:
@@ -98,7 +98,7 @@ def capacity_lines(plan: Json) -> list[str]:
     if not plan.get("capacity"):
         return []
     lines = ["space for mail: " + capacity_text(plan["capacity"])]
-    if plan["after_loss"]:
+    if "after_loss" in plan:
         lines.append("if node %d is lost: %s" % (plan["after_loss"]["lost"],
                                                  capacity_text(plan["after_loss"])))
     return lines + shortfalls(plan)[:NODES_SHOWN]

@@ -552,10 +552,10 @@ static const struct named {
 	  "The placement plan, with estimated sizes. It is provisional unless `complete`. "
 	  "`unplaced` counts the partitions with a replica that fits on no disk, `missing` those "
 	  "of them that stay under-replicated, and `crowded` those with too many replicas in one "
-	  "zone. `capacity` and `after_loss` are null while a disk is unknown.",
+	  "zone. `capacity` and `after_loss` are absent while a disk is unknown.",
 	  "by*:size|count complete*:boolean moving_bytes*:bytes unplaced*:integer "
-	  "unplaced_bytes*:bytes missing*:integer crowded*:integer capacity*:Capacity? "
-	  "after_loss*:Capacity? nodes*:[NodeShare]" },
+	  "unplaced_bytes*:bytes missing*:integer crowded*:integer capacity:Capacity "
+	  "after_loss:Capacity nodes*:[NodeShare]" },
 	{ "Capacity",
 	  "How many more bytes of stored mail the cluster can take; negative if it has too much. "
 	  "`node` has the smallest disk that limits this. `lost` is the node whose loss is "
