@@ -102,6 +102,7 @@ enum feature {
 	FEATURE_BAD_LINKS = 12,   /* nodes report bad links and slowness, which leaders avoid */
 	FEATURE_SET_ASIDE = 12,   /* the operator can set a node aside */
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
+	FEATURE_DISKS = 12,       /* nodes report their disks, and can have weights */
 	PROTOCOL_NEWEST = 12,     /* the highest version above */
 };
 
