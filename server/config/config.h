@@ -288,6 +288,7 @@ struct config {
 
 	struct {
 		bool index;
+		uint64_t cache_bytes, open_files, compaction_threads; /* 0: automatic */
 	} search;
 
 	struct {

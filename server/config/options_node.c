@@ -37,6 +37,19 @@ static const struct option rows[] = {
 	{ "search.index", OPTION_BOOL, AT(search.index), .preset = "true",
 	  .doc = "Keep an index of the words of all messages, so that text searches need not read "
 		 "them. It is built in the background. false removes it." },
+	{ "search.cache", OPTION_SIZE, AT(search.cache_bytes), .min = 1024 * 1024,
+	  .max = (uint64_t)1 << 44, .zero_word = "auto", .preset = "1M",
+	  .doc = "Size of the search index's block cache. auto means a 32nd of the memory that the "
+		 "process may use." },
+	{ "search.open-files", OPTION_NUMBER, AT(search.open_files), .min = 64, .max = 1 << 20,
+	  .zero_word = "auto", .preset = "1024",
+	  .doc = "Number of files in words/ that stay open. auto adds to the default a quarter of "
+		 "what the limit on open files leaves at the start, up to 512 in all per GiB of "
+		 "memory." },
+	{ "search.compaction-threads", OPTION_NUMBER, AT(search.compaction_threads), .min = 1,
+	  .max = 64, .zero_word = "auto", .preset = "1",
+	  .doc = "Number of concurrent compactions of the search index. auto means one for every "
+		 "four event loops, like the threads that write the index." },
 	{ "log.level", OPTION_CHOICE, AT(log.level), .choices = level_choices, .preset = "info",
 	  .reloadable = true, .doc = "The lowest severity that is logged." },
 	{ "memory.pages", OPTION_SIZE, AT(memory.pages_bytes), .min = 1024 * 1024,

@@ -4,10 +4,12 @@
 #define SERVER_MAIN_CACHE_SIZES_H
 
 #include "server/config/config.h"
+#include "storage/index/text_index.h"
 
 struct cache_sizes {
 	size_t pages_bytes, block_cache_bytes;
 	unsigned open_files;
+	struct index_sizes index; /* db_open() chooses `auto` compaction threads */
 };
 
 /* Returns the configured sizes, with `auto` replaced according to the limits of this process.

@@ -198,6 +198,7 @@ static int open_node(struct server *s)
 			.partitions = (unsigned)c->partitions,
 			.cache_bytes = sizes.block_cache_bytes,
 			.open_files = sizes.open_files,
+			.index_sizes = sizes.index,
 			.cores = s->loop_count,
 			.objects = s->objects,
 			.index = c->search.index ? DB_INDEX_KEPT_UP : DB_INDEX_REMOVED },

@@ -322,6 +322,7 @@ static int open_copy(struct standby_server *s, struct buf *why)
 	const struct db_options o = { .dir = c->data,
 				      .cache_bytes = sizes.block_cache_bytes,
 				      .open_files = sizes.open_files,
+				      .index_sizes = sizes.index,
 				      .cores = c->loops > 0 ? (unsigned)c->loops : cpus_allowed(),
 				      .must_exist = true,
 				      .has_replicas = true,

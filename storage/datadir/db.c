@@ -309,7 +309,12 @@ static void open_index(struct db *db, const struct db_options *o)
 		text_index_remove(path);
 		return;
 	}
-	if (text_index_open(path, &db->index) < 0)
+	unsigned threads = threads_for_cores(o->cores, CORES_PER_INDEXER, 1);
+	struct index_sizes sizes = o->index_sizes;
+
+	if (sizes.compactions == 0)
+		sizes.compactions = threads;
+	if (text_index_open(path, &sizes, &db->index) < 0)
 		return;
 	struct indexer_options io = {
 		.state = db->state_kv,
@@ -317,7 +322,7 @@ static void open_index(struct db *db, const struct db_options *o)
 		.index = db->index,
 		.objects = o->objects,
 		.room = db->room,
-		.threads = threads_for_cores(o->cores, CORES_PER_INDEXER, 1),
+		.threads = threads,
 	};
 	if (indexer_open(&io, &db->indexer) < 0)
 		text_index_close(&db->index);

@@ -66,9 +66,10 @@ struct db_options {
 	bool has_replicas;   /* as well, because other nodes have the data */
 	uint32_t flush_ms;   /* of the flusher; 0: FLUSH_MILLISECONDS */
 	enum db_index index;
-	bool tolerates_damage;         /* open state/ even if tables are damaged, to repair it */
-	bool ignores_filters;          /* set by db_open() when it has met a damaged one (RK5) */
-	struct object_stores *objects; /* outlives the db; NULL: there are no stores */
+	struct index_sizes index_sizes; /* without a number of compactions, one for each indexer */
+	bool tolerates_damage;          /* open state/ even if tables are damaged, to repair it */
+	bool ignores_filters;           /* set by db_open() when it has met a damaged one (RK5) */
+	struct object_stores *objects;  /* outlives the db; NULL: there are no stores */
 };
 
 struct db {

@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-enum { PREFIX_BYTES = 3, VALUE_MAX_BYTES = 64 * 1024 * 1024, TABLES = 9 };
+enum { VALUE_MAX_BYTES = 64 * 1024 * 1024, TABLES = 9 };
 
 static const struct row_format copy_format = { 0, VALUE_MAX_BYTES };
 
@@ -43,14 +43,7 @@ struct index_import {
 static struct span key_prefix(struct index_key *k, enum index_table t, partition_id p)
 {
 	return span_of(index_key_owner(k, t, (struct index_owner){ .partition = p }).at,
-		       PREFIX_BYTES);
-}
-
-static struct kv_range table_range(struct index_key k[static 2], enum index_table t, partition_id p)
-{
-	assert(p.v < UINT16_MAX);
-	return (struct kv_range){ key_prefix(&k[0], t, p),
-				  key_prefix(&k[1], t, (partition_id){ (uint16_t)(p.v + 1) }) };
+		       INDEX_PARTITION_BYTES);
 }
 
 /* ---- sending ---- */
@@ -71,7 +64,7 @@ bool index_export_open(struct text_index *x, partition_id p)
 	pthread_rwlock_rdlock(&x->copy_lock);
 	assert(x->partitions[p.v].exported == NULL);
 	if (index_is_readable(x, p) &&
-	    kv_iterate(x->kv, NULL, KV_SMALL, table_range(k, INDEX_LISTS, p), stop_at_first,
+	    kv_iterate(x->kv, NULL, KV_SMALL, index_key_range(k, INDEX_LISTS, p), stop_at_first,
 		       NULL) == ERR_EXISTS &&
 	    kv_snapshot(x->kv, &s) == OK)
 		x->partitions[p.v].exported = s;
@@ -142,9 +135,10 @@ static void delete_partition(struct text_index *x, partition_id p, struct kv_bat
 	struct index_key k[2];
 
 	/* An error affects only the statistics. */
-	(void)kv_iterate(x->kv, NULL, KV_SMALL, table_range(k, INDEX_LISTS, p), subtract_list, x);
+	(void)kv_iterate(x->kv, NULL, KV_SMALL, index_key_range(k, INDEX_LISTS, p), subtract_list,
+			 x);
 	for (size_t i = 0; i < TABLES; i++)
-		kv_batch_delete_range(b, tables[i].family, table_range(k, tables[i].table, p));
+		kv_batch_delete_range(b, tables[i].family, index_key_range(k, tables[i].table, p));
 }
 
 /* The generation is 0 while the rows are incomplete. */
@@ -162,7 +156,7 @@ static int hide_marked(void *data, struct span key, struct span value)
 	struct text_index *x = data;
 
 	(void)value;
-	if (key.bytes != PREFIX_BYTES)
+	if (key.bytes != INDEX_PARTITION_BYTES)
 		return ERR_CORRUPT;
 	atomic_store(&x->partitions[be16_get((const uint8_t *)key.at + 1)].is_hidden, true);
 	return OK;
@@ -321,10 +315,8 @@ void index_import_free(struct index_import **i)
 	struct text_index *x = (*i)->index;
 	struct index_partition *part = &x->partitions[(*i)->to.partition.v];
 
-	if ((*i)->has_claim) {
-		part->imported_at = atomic_fetch_add(&x->imports, 1) + 1;
+	if ((*i)->has_claim)
 		atomic_store(&part->is_claimed, false);
-	}
 	atomic_store(&part->is_importing, false);
 	buf_free(&(*i)->rest);
 	free(*i);
@@ -357,11 +349,11 @@ bool text_index_claim(struct text_index *x, struct pgen p)
 	return false;
 }
 
-bool index_claim_unchanged(struct text_index *x, partition_id p, uint64_t imports)
+bool index_claim_visible(struct text_index *x, partition_id p)
 {
 	if (!try_claim(x, p))
 		return false;
-	if (!text_index_is_hidden(x, p) && x->partitions[p.v].imported_at <= imports)
+	if (!text_index_is_hidden(x, p))
 		return true;
 	text_index_release(x, p);
 	return false;

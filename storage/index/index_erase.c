@@ -45,7 +45,7 @@ static int delete_unlisted_segments(struct text_index *x, struct kv_batch *b)
 		struct index_list l = { 0 };
 		bool is_listed = false;
 
-		if (!index_claim_unchanged(x, h.owner.partition, UINT64_MAX))
+		if (!index_claim_visible(x, h.owner.partition))
 			continue;
 		rc = index_list_read(x->kv, NULL, h.owner, &l);
 		for (uint32_t i = 0; i < l.count; i++)
@@ -74,7 +74,7 @@ static int delete_sort_keys(struct text_index *x, struct kv_batch *b, bool all)
 					     .uidvalidity = h.owner.uidvalidity };
 
 		h.number = UINT32_MAX;
-		if (!index_claim_unchanged(x, m.partition, UINT64_MAX))
+		if (!index_claim_visible(x, m.partition))
 			continue;
 		if (all || text_index_known(x, m) == 0) {
 			index_sorted_delete(b, m);

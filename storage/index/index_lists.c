@@ -46,6 +46,24 @@ uint32_t text_index_known(struct text_index *x, struct indexed_mailbox m)
 	return k.known;
 }
 
+int text_index_count_bodies(struct text_index *x, partition_id p, account_id a, uint64_t *ret)
+{
+	struct index_list l = { 0 };
+	int rc = index_mend(x);
+
+	if (rc == OK)
+		rc = index_list_read(x->kv, NULL, owner_account(p, a), &l);
+	if (rc == ERR_CORRUPT)
+		atomic_store(&x->damaged, true);
+	if (rc < 0)
+		return rc;
+	*ret = 0;
+	for (uint32_t i = 0; i < l.count; i++)
+		*ret += l.at[i].mails;
+	index_list_free(&l);
+	return OK;
+}
+
 void text_index_want(struct text_index *x, struct indexed_mailbox m)
 {
 	index_wanted_add(&index_shard_of(x, m.partition)->wanted, m);
@@ -180,8 +198,10 @@ int text_index_forget(struct text_index *x, struct indexed_mailbox m)
 	index_numbers_delete(b, m);
 	rc = index_write(x, b);
 	kv_batch_free(&b);
+	pthread_mutex_lock(&x->old_writer);
 	if (x->old != NULL)
 		old_forget(x, m);
+	pthread_mutex_unlock(&x->old_writer);
 	return rc;
 }
 
@@ -214,11 +234,8 @@ int text_index_forget_unstored(struct text_index *x, partition_id p,
 						 uint32_t uid),
 			       void *data)
 {
-	const struct index_owner first = { .partition = p };
-	const struct index_owner after = { .partition = { (uint16_t)(p.v + 1) } };
-	struct index_key lo, hi;
-	const struct kv_range mailboxes = { index_key_owner(&lo, INDEX_MAILBOXES, first),
-					    index_key_owner(&hi, INDEX_MAILBOXES, after) };
+	struct index_key k[2];
+	const struct kv_range mailboxes = index_key_range(k, INDEX_MAILBOXES, p);
 	int rc = index_mend(x);
 
 	if (rc < 0)
@@ -273,18 +290,28 @@ static int note_mailbox(void *data, struct span key, struct span value)
 	return OK;
 }
 
-static int read_lists(struct text_index *x, struct all_lists *ret)
+static int read_lists(struct kv *kv, partition_id p, struct all_lists *ret)
 {
-	const struct kv_range lists = { span_str("M"), span_str("N") };
+	struct index_key k[2];
 
-	return kv_iterate(x->kv, NULL, KV_SMALL, lists, note_list, ret);
+	return kv_iterate(kv, NULL, KV_SMALL, index_key_range(k, INDEX_LISTS, p), note_list, ret);
 }
 
-static int read_mailboxes(struct text_index *x, struct all_lists *ret)
+static int read_mailboxes(struct text_index *x, partition_id p, struct all_lists *ret)
 {
-	const struct kv_range mailboxes = { span_str("U"), span_str("V") };
+	struct index_key k[2];
 
-	return kv_iterate(x->kv, NULL, KV_SMALL, mailboxes, note_mailbox, ret);
+	return kv_iterate(x->kv, NULL, KV_SMALL, index_key_range(k, INDEX_MAILBOXES, p),
+			  note_mailbox, ret);
+}
+
+/* The lists of the old index belong to mailboxes. It is deleted if it cannot be read. */
+static void read_old_mailboxes(struct text_index *x, partition_id p, struct all_lists *ret)
+{
+	pthread_mutex_lock(&x->old_writer);
+	if (x->old != NULL && read_lists(x->old, p, ret) < 0)
+		index_old_close(x);
+	pthread_mutex_unlock(&x->old_writer);
 }
 
 static void lists_free(struct all_lists *all)
@@ -297,7 +324,8 @@ static void lists_free(struct all_lists *all)
 int index_count(struct text_index *x)
 {
 	struct all_lists all = { 0 };
-	int rc = read_lists(x, &all);
+	const struct kv_range lists = { span_str("M"), span_str("N") };
+	int rc = kv_iterate(x->kv, NULL, KV_SMALL, lists, note_list, &all);
 
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);
@@ -308,20 +336,18 @@ int index_count(struct text_index *x)
 }
 
 /* fn may forget them. */
-int text_index_each(struct text_index *x, int (*fn)(void *data, struct indexed_mailbox m),
-		    void *data)
+int text_index_each(struct text_index *x, partition_id p,
+		    int (*fn)(void *data, struct indexed_mailbox m), void *data)
 {
-	const struct kv_range lists = { span_str("M"), span_str("N") };
 	struct all_lists all = { 0 };
 	int rc = index_mend(x);
 
 	if (rc == OK)
-		rc = read_mailboxes(x, &all);
+		rc = read_mailboxes(x, p, &all);
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);
-	if (rc == OK && x->old != NULL &&
-	    kv_iterate(x->old, NULL, KV_SMALL, lists, note_list, &all) < 0)
-		index_old_close(x);
+	if (rc == OK)
+		read_old_mailboxes(x, p, &all);
 	for (size_t at = 0; rc == OK && at < all.owners.bytes; at += sizeof(struct index_owner)) {
 		struct index_owner o;
 
@@ -343,15 +369,12 @@ static int by_owner(const void *va, const void *vb)
 }
 
 /* The old index may be older than what was said to be done. */
-static void tidy_old(struct text_index *x)
+static void tidy_old(struct text_index *x, partition_id p)
 {
-	const struct kv_range lists = { span_str("M"), span_str("N") };
 	struct all_lists old = { 0 };
 
-	if (kv_iterate(x->old, NULL, KV_SMALL, lists, note_list, &old) < 0)
-		index_old_close(x);
-	for (size_t at = 0; x->old != NULL && at < old.owners.bytes;
-	     at += sizeof(struct index_owner)) {
+	read_old_mailboxes(x, p, &old);
+	for (size_t at = 0; at < old.owners.bytes; at += sizeof(struct index_owner)) {
 		struct index_owner o;
 
 		memcpy(&o, old.owners.at + at, sizeof(o));
@@ -361,19 +384,16 @@ static void tidy_old(struct text_index *x)
 	lists_free(&old);
 }
 
-int text_index_tidy(struct text_index *x)
+int text_index_tidy(struct text_index *x, partition_id p)
 {
 	struct all_lists lists = { 0 }, mailboxes = { 0 };
-	uint64_t imports = atomic_load(&x->imports);
 	int rc = index_mend(x);
 
-	index_drop_merges(x);
-	if (x->old != NULL)
-		tidy_old(x);
+	tidy_old(x, p);
 	if (rc == OK)
-		rc = read_lists(x, &lists);
+		rc = read_lists(x->kv, p, &lists);
 	if (rc == OK)
-		rc = read_mailboxes(x, &mailboxes);
+		rc = read_mailboxes(x, p, &mailboxes);
 	size_t size = sizeof(struct index_owner), count = mailboxes.accounts.bytes / size;
 	if (count > 0)
 		qsort(mailboxes.accounts.at, count, size, by_owner);
@@ -384,10 +404,10 @@ int text_index_tidy(struct text_index *x)
 		bool has_mailbox = count > 0 && bsearch(&o, mailboxes.accounts.at, count, size,
 							by_owner) != NULL;
 
-		if (has_mailbox || !index_claim_unchanged(x, o.partition, imports))
+		if (has_mailbox)
 			continue;
+		index_merge_free(&index_shard_of(x, p)->merge); /* it may be this account's */
 		rc = forget_owner(x, x->kv, o);
-		text_index_release(x, o.partition);
 	}
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);

@@ -10,7 +10,8 @@
 #include <stdatomic.h>
 
 #define GONE UINT32_MAX
-enum { SAMPLES = 32 }; /* mails of a segment that stand for all */
+/* So many mails of a segment stand for all. The first ones are enough if none of them is gone. */
+enum { SAMPLES = 32, FIRST_SAMPLES = 8 };
 enum { FREED_PART = 8, SMALL_STORE_BYTES = 256 << 20 };
 
 /* A segment on its way into another one: at one of its tokens. */
@@ -391,16 +392,20 @@ static int ask_range(struct text_index *x, struct index_owner o, uint32_t lo, ui
 	return kv_iterate(x->kv, NULL, KV_SMALL, range, ask, l);
 }
 
-/* A few that stand for all. */
+/* Each round of samples is spread over the whole segment. */
 static int is_half_gone(struct text_index *x, struct index_owner o, const struct index_segment *s,
 			const struct index_life *life)
 {
+	const uint64_t step = (s->hi - s->lo) / SAMPLES + 1, rounds = SAMPLES / FIRST_SAMPLES;
 	struct living l = { .life = life };
-	uint32_t step = (s->hi - s->lo) / SAMPLES + 1;
 	int rc = OK;
 
-	for (uint64_t n = s->lo; rc == OK && n <= s->hi; n += step)
-		rc = ask_range(x, o, (uint32_t)n, n, &l);
+	for (uint64_t round = 0; rc == OK && round < rounds; round++) {
+		if (l.asked >= FIRST_SAMPLES && l.asked == uidset_size(&l.exist))
+			break;
+		for (uint64_t n = s->lo + round * step; rc == OK && n <= s->hi; n += rounds * step)
+			rc = ask_range(x, o, (uint32_t)n, n, &l);
+	}
 	bool half = l.asked > 2 * uidset_size(&l.exist);
 
 	uidset_free(&l.exist);

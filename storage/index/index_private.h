@@ -23,9 +23,8 @@ struct index_partition {
 	_Atomic bool is_claimed, is_importing, is_hidden;
 	struct kv_snapshot *exported; /* NULL: no export is open */
 
-	/* The claim's holder uses these. */
+	/* The claim's holder uses this. */
 	bool has_stale_merge; /* the shard's merge may refer to rows that an import replaced */
-	uint64_t imported_at; /* the value of `imports` after the last import */
 };
 enum { INDEX_PARTITIONS = UINT16_MAX + 1 };
 
@@ -33,6 +32,7 @@ struct text_index {
 	/* Fixed at open. */
 	char *dir, *old_dir;
 	uint64_t format;
+	struct index_sizes sizes;
 
 	/* Whoever uses the store holds it for reading; the indexer alone replaces it. */
 	pthread_rwlock_t lock;
@@ -49,13 +49,12 @@ struct text_index {
 	 * reopen or recreate the store. It is taken before `lock`. */
 	pthread_rwlock_t copy_lock;
 	pthread_mutex_t export_lock; /* held only to release a snapshot */
-	uint32_t resets;             /* how often the store may have lost rows */
-	_Atomic uint64_t imports;    /* how many have ended */
+	_Atomic uint32_t resets;     /* how often the store may have lost rows */
 	struct index_partition *partitions;
 
 	/* The indexer's. */
 	bool is_shared;
-	pthread_mutex_t old_writer; /* held by index_old_done(), which may close `old` */
+	pthread_mutex_t old_writer; /* held by a writer that uses `old`, and may close it */
 	void (*give_way)(void *data);
 	void *give_way_data;
 };
@@ -91,8 +90,8 @@ int index_count(struct text_index *x); /* its figures */
 int index_hide_imports(struct text_index *x, struct kv *kv);
 /* Releases the snapshots of all exports, before the store is closed. */
 void index_exports_close(struct text_index *x);
-/* Claims a partition, unless it is hidden or was imported after x->imports had this value. */
-bool index_claim_unchanged(struct text_index *x, partition_id p, uint64_t imports);
+/* Claims a partition, unless it is hidden. */
+bool index_claim_visible(struct text_index *x, partition_id p);
 void index_old_close(struct text_index *x);
 /* What the old index had of a mailbox up to this UID is in the new one. */
 void index_old_done(struct text_index *x, struct indexed_mailbox m, uint32_t known);

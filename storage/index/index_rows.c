@@ -3,6 +3,8 @@
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 
+#include <assert.h>
+
 enum { CODE_BOTH = 2, CODE_OTHER = 3 };
 
 /* ---- keys ---- */
@@ -37,6 +39,15 @@ struct span index_key_block(struct index_key *k, enum index_table t, struct inde
 	index_key_segment(k, t, o, segment);
 	be32_put(k->at + INDEX_OWNER_BYTES + 4, block);
 	return span_of(k->at, INDEX_BLOCK_KEY_BYTES);
+}
+
+struct kv_range index_key_range(struct index_key k[static 2], enum index_table t, partition_id p)
+{
+	assert(p.v < UINT16_MAX);
+	index_key_owner(&k[0], t, (struct index_owner){ .partition = p });
+	index_key_owner(&k[1], t, (struct index_owner){ .partition = { (uint16_t)(p.v + 1) } });
+	return (struct kv_range){ span_of(k[0].at, INDEX_PARTITION_BYTES),
+				  span_of(k[1].at, INDEX_PARTITION_BYTES) };
 }
 
 bool index_key_get(struct span key, struct index_owner *ret)

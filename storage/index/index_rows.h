@@ -51,6 +51,7 @@ enum index_table {
 	INDEX_IMPORTS = 'C',
 };
 enum {
+	INDEX_PARTITION_BYTES = 3,
 	INDEX_OWNER_BYTES = 15,
 	INDEX_BLOCK_KEY_BYTES = INDEX_OWNER_BYTES + 8,
 	INDEX_KEY_BYTES = INDEX_OWNER_BYTES + 16,
@@ -83,6 +84,8 @@ struct span index_key_segment(struct index_key *k, enum index_table t, struct in
 struct span index_key_block(struct index_key *k, enum index_table t, struct index_owner o,
 			    uint32_t segment, uint32_t block);
 struct span index_key_body(struct index_key *k, struct index_owner o, guid body);
+/* Returns the range of a partition's rows in a table. Its bounds are stored in `k`. */
+struct kv_range index_key_range(struct index_key k[static 2], enum index_table t, partition_id p);
 /* False if it is none. */
 bool index_key_get(struct span key, struct index_owner *ret);
 

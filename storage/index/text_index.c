@@ -85,12 +85,14 @@ static int put_format(struct text_index *x)
 	return rc;
 }
 
-static int open_store(const char *dir, struct kv **ret)
+static int open_store(const char *dir, struct index_sizes sizes, struct kv **ret)
 {
 	struct kv_rocksdb_options o = { .dir = dir,
-					.cache_bytes = INDEX_CACHE_BYTES,
+					.cache_bytes = MAX(sizes.cache_bytes, INDEX_CACHE_BYTES),
+					.open_files = sizes.open_files,
 					.buffer_bytes = INDEX_BUFFER_BYTES,
-					.threads = 1,
+					.threads =
+						kv_rocksdb_threads_for(MAX(sizes.compactions, 1)),
 					.uses_zstd = true };
 	struct buf why = { 0 };
 	int rc = kv_rocksdb_open(&o, ret, &why);
@@ -107,7 +109,7 @@ static int begin_anew(struct text_index *x)
 	index_recent_clear(&x->recent);
 	atomic_store(&x->segments, 0);
 	atomic_store(&x->mails, 0);
-	int rc = open_store(x->dir, &x->kv);
+	int rc = open_store(x->dir, x->sizes, &x->kv);
 	return rc == OK ? put_format(x) : rc;
 }
 
@@ -133,7 +135,7 @@ static void old_open(struct text_index *x)
 {
 	if (access(x->old_dir, F_OK) != 0)
 		return;
-	if (open_store(x->old_dir, &x->old) != OK ||
+	if (open_store(x->old_dir, (struct index_sizes){ 0 }, &x->old) != OK ||
 	    !is_of_format(x->old, format_sum(FORMAT_BEFORE)))
 		index_old_close(x);
 }
@@ -146,13 +148,15 @@ static char *join(const char *a, const char *b)
 	return z;
 }
 
-int text_index_open(const char *dir, struct text_index **ret)
+int text_index_open(const char *dir, const struct index_sizes *sizes, struct text_index **ret)
 {
 	struct text_index *x = mem_zalloc(1, sizeof(*x));
 
 	x->dir = join(dir, "");
 	x->old_dir = join(dir, old_suffix);
 	x->format = format_sum(FORMAT);
+	if (sizes != NULL)
+		x->sizes = *sizes;
 	pthread_rwlock_init(&x->lock, NULL);
 	pthread_rwlock_init(&x->copy_lock, NULL);
 	pthread_mutex_init(&x->export_lock, NULL);
@@ -163,7 +167,7 @@ int text_index_open(const char *dir, struct text_index **ret)
 	for (unsigned i = 0; i < INDEX_SHARDS_MAX; i++)
 		index_wanted_init(&x->shards[i].wanted);
 	bool is_new = access(dir, F_OK) != 0;
-	int rc = open_store(dir, &x->kv);
+	int rc = open_store(dir, x->sizes, &x->kv);
 	if (rc == OK && is_new)
 		rc = put_format(x);
 	else if (rc == OK && is_of_format(x->kv, x->format))
@@ -281,6 +285,11 @@ void text_index_repair(struct text_index *x)
 {
 	assert(!x->is_shared);
 	(void)index_mend(x); /* after an error the store is still broken */
+}
+
+uint32_t text_index_resets(const struct text_index *x)
+{
+	return atomic_load(&x->resets);
 }
 
 void text_index_set_shards(struct text_index *x, unsigned count)

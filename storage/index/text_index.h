@@ -33,8 +33,16 @@ struct indexed_mailbox {
 
 /* ---- its life ---- */
 
-/* Opens or makes `dir`. Of another format, or damaged, it begins anew, empty. */
-int text_index_open(const char *dir, struct text_index **ret);
+/* The resources of the index's store. */
+struct index_sizes {
+	size_t cache_bytes;   /* 0: INDEX_CACHE_BYTES */
+	unsigned open_files;  /* 0: ROCKS_OPEN_FILES */
+	unsigned compactions; /* at a time; 0: one */
+};
+
+/* Opens or makes `dir`. Of another format, or damaged, it begins anew, empty. `sizes` may be
+ * NULL. */
+int text_index_open(const char *dir, const struct index_sizes *sizes, struct text_index **ret);
 void text_index_close(struct text_index **x); /* accepts NULL, leaves NULL */
 void text_index_remove(const char *dir);      /* while it is not open */
 
@@ -53,13 +61,15 @@ enum { INDEX_SHARDS_MAX = 32 };
 /* From now on a partition belongs to the shard `partition % count`. Call it before other threads
  * use the index. */
 void text_index_set_shards(struct text_index *x, unsigned count);
-/* While the index is shared, each thread may call only the functions about one mailbox or account
- * of its shard, except text_index_forget(). They then fail with ERR_IO instead of reopening a
+/* While the index is shared, each thread may call only the functions about one mailbox, account
+ * or partition of its shard. They then fail with ERR_IO instead of reopening a
  * broken store. */
 void text_index_set_shared(struct text_index *x, bool is_shared);
 /* Returns true if the store has to be reopened or recreated, which text_index_repair() tries. */
 bool text_index_is_broken(struct text_index *x);
 void text_index_repair(struct text_index *x);
+/* Returns a number that changes whenever the store may have lost recent rows, or all. */
+uint32_t text_index_resets(const struct text_index *x);
 
 /* `fn` is called between the steps of what takes long. */
 void text_index_pause_by(struct text_index *x, void (*fn)(void *data), void *data);
@@ -104,11 +114,14 @@ int text_index_forget_unstored(struct text_index *x, partition_id p,
 			       bool (*is_stored)(void *data, struct indexed_mailbox m,
 						 uint32_t uid),
 			       void *data);
-/* All that are in it, also with old UIDVALIDITYs, so that what is gone can be forgotten. */
-int text_index_each(struct text_index *x, int (*fn)(void *data, struct indexed_mailbox m),
-		    void *data);
-/* Once in a while: accounts without a mailbox leave it. */
-int text_index_tidy(struct text_index *x);
+/* Lists a partition's mailboxes, also with old UIDVALIDITYs, so that deleted ones can be
+ * forgotten. */
+int text_index_each(struct text_index *x, partition_id p,
+		    int (*fn)(void *data, struct indexed_mailbox m), void *data);
+/* Deletes the partition's accounts that have no mailbox in the index. */
+int text_index_tidy(struct text_index *x, partition_id p);
+/* Counts the bodies in an account's segments, including those of expunged messages. */
+int text_index_count_bodies(struct text_index *x, partition_id p, account_id a, uint64_t *ret);
 
 /* ---- erasure ---- */
 

@@ -1,4 +1,5 @@
-/* indexer.c: a thread's turn is one mailbox, one partition that is looked through, or a nap. */
+/* indexer.c: the loop of one thread, which alternates between the turns of mailboxes and its other
+ * work, and naps when there is none. */
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
@@ -14,141 +15,6 @@
 #include <time.h>
 
 enum { NAP_MILLISECONDS = 1000 };
-
-/* What the flusher says of a mailbox. */
-struct note {
-	struct note *next;
-	struct waiting news;
-};
-
-/* ---- what waits ---- */
-
-void indexer_note(void *indexer, partition_id p, const struct cut_news *news, size_t count)
-{
-	const struct indexer_group *g = ((struct indexer *)indexer)->group;
-	struct indexer *x = g->at[p.v % g->count];
-	uint64_t now = clock_boot_ms();
-
-	if (atomic_load(&x->note_count) + count > INDEX_WAITING_MAX) {
-		atomic_store(&x->looked_at[p.v], 0);
-		return;
-	}
-	atomic_fetch_add(&x->note_count, (unsigned)count);
-	for (size_t i = 0; i < count; i++) {
-		struct note *n = mem_alloc(sizeof(*n));
-
-		atomic_fetch_add(&x->messages, news[i].messages);
-		n->news = (struct waiting){
-			{ p, news[i].mailbox }, news[i].account, news[i].messages, now, now, false
-		};
-		n->next = atomic_load(&x->notes);
-		while (!atomic_compare_exchange_weak(&x->notes, &n->next, n))
-			continue;
-	}
-	pthread_cond_signal(&x->changed); /* without the lock: if it is missed, the nap ends soon */
-}
-
-void indexer_wait(struct indexer *x, const struct waiting *news)
-{
-	struct waiting *w = g_hash_table_lookup(x->waiting, news);
-
-	if (w == NULL && g_hash_table_size(x->waiting) >= INDEX_WAITING_MAX) {
-		atomic_store(&x->looked_at[news->key.partition.v], 0);
-		return;
-	}
-	if (w == NULL) {
-		w = g_new(struct waiting, 1);
-		*w = *news;
-		if (w->first_ms == 0)
-			w->first_ms = clock_boot_ms();
-		g_hash_table_add(x->waiting, w);
-	} else {
-		w->messages += news->messages;
-		w->last_ms = news->last_ms;
-	}
-	atomic_fetch_add(&x->messages, news->messages);
-}
-
-static void take_notes(struct indexer *x)
-{
-	struct note *n = atomic_exchange(&x->notes, NULL);
-
-	while (n != NULL) {
-		struct note *next = n->next;
-
-		atomic_fetch_sub(&x->messages, n->news.messages); /* counted again with the rest */
-		indexer_wait(x, &n->news);
-		atomic_fetch_sub(&x->note_count, 1);
-		free(n);
-		n = next;
-	}
-}
-
-/* Once a second. What is in work still counts: it was there when this began. */
-static void find_oldest(struct indexer *x)
-{
-	uint64_t now = clock_boot_ms(), oldest = 0;
-	GHashTableIter i;
-	gpointer at;
-
-	if (now < x->next_age_ms)
-		return;
-	x->next_age_ms = now + NAP_MILLISECONDS;
-	g_hash_table_iter_init(&i, x->waiting);
-	while (g_hash_table_iter_next(&i, &at, NULL)) {
-		const struct waiting *w = at;
-
-		if (oldest == 0 || w->first_ms < oldest)
-			oldest = w->first_ms;
-	}
-	atomic_store(&x->oldest_ms, oldest);
-}
-
-/* A client has just waited for what the index lacks: that comes first, and at full speed. */
-static bool take_wanted(struct indexer *x, struct waiting *ret)
-{
-	struct indexed_mailbox m;
-	struct waiting *w;
-
-	x->hurries = text_index_take_wanted(x->o.index, x->shard, &m);
-	if (!x->hurries)
-		return false;
-	*ret = (struct waiting){ .key = { m.partition, m.mailbox }, .account = m.account };
-	w = g_hash_table_lookup(x->waiting, ret);
-	if (w != NULL) {
-		*ret = *w;
-		g_hash_table_remove(x->waiting, ret);
-	}
-	return true;
-}
-
-/* False: none has its turn. */
-static bool take_next(struct indexer *x, struct waiting *ret)
-{
-	uint64_t now = clock_boot_ms();
-	GHashTableIter i;
-	gpointer at;
-
-	take_notes(x);
-	find_oldest(x);
-	if (take_wanted(x, ret))
-		return true;
-	g_hash_table_iter_init(&i, x->waiting);
-	while (g_hash_table_iter_next(&i, &at, NULL)) {
-		const struct waiting *w = at;
-
-		bool enough = w->messages >= INDEX_TURN_MESSAGES && w->last_ms <= now;
-
-		if (!enough && w->last_ms != 0 && w->last_ms + x->quiet_ms > now)
-			continue;
-		if (w->needs_store && indexer_cold_is_paused(x, now))
-			continue;
-		*ret = *w;
-		g_hash_table_iter_remove(&i);
-		return true;
-	}
-	return false;
-}
 
 /* A second, or until the end. */
 static void nap(struct indexer *x)
@@ -178,6 +44,7 @@ bool indexer_claim(struct indexer *x, partition_id p)
 /* Returns false after an error. */
 static bool take_turn(struct indexer *x, struct waiting *w)
 {
+	const uint64_t messages = w->messages;
 	int rc = OK;
 
 	if (indexer_claim(x, w->key.partition)) {
@@ -186,22 +53,18 @@ static bool take_turn(struct indexer *x, struct waiting *w)
 	} else {
 		atomic_store(&x->looked_at[w->key.partition.v], 0);
 	}
-	atomic_fetch_sub(&x->messages, w->messages);
-	if (rc == OK)
-		return true;
-	if (rc == ERR_WOULD_WAIT || rc == ERR_UNAVAILABLE) {
+	bool is_cold = rc == ERR_WOULD_WAIT || rc == ERR_UNAVAILABLE;
+	bool has_failed = rc != OK && rc != ERR_BUSY && !is_cold;
+
+	if (is_cold) {
 		indexer_cold_defer(x, w, rc == ERR_UNAVAILABLE); /* IX6 */
-		return true;
-	}
-	if (rc == ERR_BUSY) {
-		w->last_ms = 0;
+	} else if (rc != OK) {
+		/* A full or failing disk, a damaged row: later, so that others have their turn. */
+		w->due_ms = has_failed ? clock_boot_ms() + 2 * x->quiet_ms : 0;
 		indexer_wait(x, w);
-		return true;
 	}
-	/* A full or failing disk, a damaged row: later, so that others have their turn. */
-	w->last_ms = clock_boot_ms() + x->quiet_ms;
-	indexer_wait(x, w);
-	return false;
+	atomic_fetch_sub(&x->messages, messages); /* last, so that no reader sees too few */
+	return !has_failed;
 }
 
 bool indexer_has_room(const struct indexer *x)
@@ -277,9 +140,19 @@ static bool work(struct indexer *x)
 {
 	struct waiting w;
 
-	if (take_next(x, &w))
-		return take_turn(x, &w);
-	return indexer_merge_next(x) || indexer_look(x) || indexer_forget(x);
+	if (!indexer_take_next(x, &w))
+		return indexer_merge_next(x) || indexer_look(x) || indexer_sweep_step(x);
+	if (!take_turn(x, &w))
+		return false;
+	if (x->hurries || text_index_is_wanted(x->o.index, x->shard))
+		return true;
+	/* IX8: the turns may never end. */
+	if (clock_boot_ms() >= x->next_look_ms) {
+		(void)indexer_look(x);
+		x->next_look_ms = clock_boot_ms() + NAP_MILLISECONDS;
+	}
+	(void)indexer_sweep_step(x);
+	return true;
 }
 
 static bool work_as_first(struct indexer *x)
@@ -297,7 +170,7 @@ static bool work_as_first(struct indexer *x)
 		give_up_if_needed(x);
 		return false;
 	}
-	if (x->group->count > 1 && text_index_is_broken(x->o.index)) {
+	if (text_index_is_broken(x->o.index)) {
 		indexer_pause_others(x);
 		text_index_repair(x->o.index);
 		indexer_resume_others(x);
@@ -353,7 +226,8 @@ int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&x->changed, &attr);
 	pthread_condattr_destroy(&attr);
-	x->waiting = g_hash_table_new_full(mailbox_key_hash, mailbox_key_equal, g_free, NULL);
+	indexer_queue_init(x);
+	indexer_sweep_init(x);
 	x->unmerged = g_hash_table_new_full(mailbox_key_hash, mailbox_key_equal, g_free, NULL);
 	x->looked_at = mem_zalloc(partitions, sizeof(*x->looked_at));
 	x->aligned = mem_zalloc(partitions, sizeof(*x->aligned));
@@ -364,8 +238,8 @@ int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
 
 void indexer_shard_free(struct indexer *x)
 {
-	take_notes(x);
-	g_hash_table_destroy(x->waiting);
+	indexer_queue_free(x);
+	indexer_sweep_free(x);
 	g_hash_table_destroy(x->unmerged);
 	store_close(&x->store);
 	arena_free(&x->arena);

@@ -14,17 +14,20 @@
  *	     nobody shall wait for a lock of it.
  *	IX3  If the partition's rows were replaced while it read them, what it made of them is
  *	     thrown away: those that were not found may only have moved.
- *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause.
+ *	IX4  Only the first thread repairs, erases or clears the index, while the others pause.
  *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h).
  *	IX6  A mailbox is indexed only up to its first unavailable body, and is retried later.
  *	IX7  A message that state/ lacks counts as expunged only after the index has forgotten all
  *	     mailboxes in which it is ahead of these rows. It is ahead after a crash, when state/
  *	     has been reopened, and while a partition is on other nodes.
+ *	IX8  Mailboxes take turns in the order in which they become due. A turn is one segment, or
+ *	     for a searched mailbox the mails that it has at that time. So arriving mail delays
+ *	     neither other mailboxes nor the scans and sweeps for long.
  *
  * When other threads need all cores, each indexer takes 5% of one. A mailbox in which a search had
  * to read more than 100 unindexed messages is indexed at full speed. Indexing pauses while the disk
  * is full. The rows of deleted mailboxes, old UIDVALIDITY values and departed partitions are
- * removed within an hour.
+ * removed within an hour (indexer_sweep.c).
  *
  * Packed bodies are read in bursts of at most 128 bodies or 8 MiB, at up to a quarter of
  * cold.bandwidth. The retry of IX6 follows after a minute. */

@@ -47,7 +47,7 @@ int indexer_cold_admit(struct indexer *x, const struct message_info *info)
 void indexer_cold_defer(struct indexer *x, struct waiting *w, bool has_failed)
 {
 	w->needs_store = true;
-	w->last_ms = has_failed ? clock_boot_ms() + RETRY_QUIET_PERIODS * x->quiet_ms : 0;
+	w->due_ms = has_failed ? clock_boot_ms() + RETRY_QUIET_PERIODS * x->quiet_ms : 0;
 	if (has_failed && !indexer_cold_is_paused(x, clock_boot_ms()))
 		end_burst(x);
 	indexer_wait(x, w);

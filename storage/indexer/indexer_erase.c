@@ -14,14 +14,24 @@ void indexer_erase(struct indexer *x, struct index_erasure *e)
 	pthread_cond_signal(&x->changed); /* if it is missed, the thread wakes within a second */
 }
 
+static int merge_neighbours(struct indexer *x, partition_id p, account_id a)
+{
+	return indexer_merge(x, p, a, MERGE_NEIGHBOURS);
+}
+
+static int merge_any_deleted(struct indexer *x, partition_id p, account_id a)
+{
+	return indexer_merge(x, p, a, MERGE_ANY_DELETED);
+}
+
 /* The leftovers come first, because they include a merge that began before the deletions. */
 static int delete_index_rows(struct indexer *x, bool includes_messages)
 {
 	int rc = text_index_delete_leftovers(x->o.index, includes_messages);
 
-	if (rc == OK)
-		rc = indexer_forget_now(x,
-					includes_messages ? MERGE_ANY_DELETED : MERGE_NEIGHBOURS);
+	for (unsigned p = 0; rc == OK && p < store_partitions(x->store); p++)
+		rc = indexer_forget(x, (partition_id){ (uint16_t)p },
+				    includes_messages ? merge_any_deleted : merge_neighbours);
 	indexer_look_again(x);
 	return rc;
 }

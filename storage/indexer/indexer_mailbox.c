@@ -12,6 +12,14 @@ struct mail {
 	struct message_info info;
 };
 
+/* A mailbox during its turn. */
+struct turn {
+	struct indexed_mailbox mailbox;
+	uint32_t last; /* the highest UID when the turn began; later mails bring another turn */
+	GArray *mails; /* struct mail: those of the next segment */
+	uint32_t upto; /* up to this UID, they are all */
+};
+
 /* Not on its way down, and not while the disk is nearly full: others need that room. */
 static int may_go_on(const struct indexer *x)
 {
@@ -24,8 +32,7 @@ static int may_go_on(const struct indexer *x)
 	return indexer_has_room(x) ? OK : ERR_NO_SPACE;
 }
 
-/* Returns whether more urgent work waits for this thread. A turn lasts as long as mail arrives, so
- * that work could otherwise wait for ever. */
+/* Returns whether more urgent work waits for this thread. */
 static bool must_yield(const struct indexer *x)
 {
 	return atomic_load(&x->erasure) != NULL || indexer_rebuild_is_pending(x) ||
@@ -82,28 +89,30 @@ static int keep_mail(void *data, msg_uid uid, const struct message_info *info)
 	return mails->len == INDEX_BATCH_MESSAGES;
 }
 
-/* What is not in the index yet: the next mails, and up to which UID these are all. */
-static int find_mails(struct indexer *x, const struct waiting *w, struct indexed_mailbox *m,
-		      GArray *mails, uint32_t *upto)
+/* Finds the next mails that are not in the index. ERR_NOT_FOUND: nothing is missing. */
+static int find_mails(struct indexer *x, struct turn *t)
 {
+	struct indexed_mailbox *m = &t->mailbox;
 	struct store_snapshot *s = NULL;
 	uint32_t uidnext = 0, known = 0;
 	int rc = store_snapshot_open(x->store, &s);
 
+	g_array_set_size(t->mails, 0);
 	if (rc == OK)
-		rc = store_numbers(s, w->key.partition, w->account, w->key.mailbox, &m->uidvalidity,
+		rc = store_numbers(s, m->partition, m->account, m->mailbox, &m->uidvalidity,
 				   &uidnext);
 	if (rc == OK) {
 		known = text_index_known(x->o.index, *m);
-		*upto = uidnext - 1;
-		if (known < *upto)
-			rc = store_messages_from(s, w->key.partition, w->key.mailbox,
-						 (msg_uid){ known + 1 }, keep_mail, mails);
+		t->upto = uidnext - 1;
+		t->last = MIN(t->last, t->upto);
+		if (known < t->upto)
+			rc = store_messages_from(s, m->partition, m->mailbox,
+						 (msg_uid){ known + 1 }, keep_mail, t->mails);
 	}
 	store_snapshot_close(&s);
-	if (mails->len == INDEX_BATCH_MESSAGES)
-		*upto = g_array_index(mails, struct mail, mails->len - 1).uid.v;
-	return rc == OK && known >= *upto ? ERR_NOT_FOUND : rc;
+	if (t->mails->len == INDEX_BATCH_MESSAGES)
+		t->upto = g_array_index(t->mails, struct mail, t->mails->len - 1).uid.v;
+	return rc == OK && known >= t->upto ? ERR_NOT_FOUND : rc;
 }
 
 /* The mails up to the first that cannot be read: OK, or why that is so. */
@@ -130,21 +139,24 @@ static int add_mails(struct indexer *x, struct index_writer *w, struct indexed_m
 	return OK;
 }
 
-static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id a,
-			 const GArray *mails, uint32_t upto)
+/* Lowers t->upto if the segment ends earlier. */
+static int write_segment(struct indexer *x, struct turn *t)
 {
-	struct index_writer *w = index_writer_new(x->o.index, m, a);
+	const struct indexed_mailbox m = t->mailbox;
+	struct index_writer *w = index_writer_new(x->o.index, m, m.account);
 
 	x->bodies = store_view_open(x->store, "", &x->stopping);
-	int rc = add_mails(x, w, m, mails, &upto);
+	int rc = add_mails(x, w, m, t->mails, &t->upto);
 	int written = may_go_on(x);
 
 	store_view_close(&x->bodies);
 	if (indexer_rows_are_replaced(x, m.partition))
 		rc = ERR_BUSY;
-	else if (written == OK && upto > text_index_known(x->o.index, m))
-		written = index_writer_finish(&w, upto);
+	else if (written == OK && t->upto > text_index_known(x->o.index, m))
+		written = index_writer_finish(&w, t->upto);
 	index_writer_free(&w);
+	if (rc == ERR_NOT_FOUND || written == ERR_NOT_FOUND)
+		indexer_sweep_later(x, m.partition, SWEEP_RETRY);
 	return rc == OK ? written : rc;
 }
 
@@ -181,7 +193,7 @@ static int drop_expunged(struct indexer *x, struct indexed_mailbox m)
 	if (rc == OK)
 		rc = text_index_drop(x->o.index, m, &exist);
 	uidset_free(&exist);
-	return rc;
+	return rc == OK ? indexer_sort(x, m) : rc; /* its sort keys were deleted too */
 }
 
 /* ---- merges ---- */
@@ -214,7 +226,7 @@ int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_sc
 	if (rc <= 0)
 		return rc;
 	do {
-		if (!thorough && must_yield(x))
+		if (scope != MERGE_ANY_DELETED && must_yield(x))
 			return ERR_BUSY;
 		rc = open_intact_rows(x, p, &l.snapshot);
 		if (rc == OK)
@@ -271,30 +283,34 @@ bool indexer_merge_next(struct indexer *x)
 	return true;
 }
 
-int indexer_mailbox(struct indexer *x, const struct waiting *w)
+static int index_segment(struct indexer *x, struct turn *t, struct waiting *w)
 {
-	struct indexed_mailbox m = { w->key.partition, w->key.mailbox, 0, w->account };
-	GArray *mails = g_array_new(FALSE, FALSE, sizeof(struct mail));
-	uint32_t upto = 0;
-	int rc = OK;
+	int rc = must_yield(x) ? ERR_BUSY : find_mails(x, t);
 
-	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */
-	while (rc == OK && (rc = indexer_sort(x, m)) == OK) {
-		if (must_yield(x)) {
-			rc = ERR_BUSY;
-			break;
-		}
-		g_array_set_size(mails, 0);
-		rc = find_mails(x, w, &m, mails, &upto);
-		if (rc == OK)
-			rc = write_segment(x, m, w->account, mails, upto);
-		if (rc == OK)
-			rc = drop_expunged(x, m);
-		if (rc == OK)
-			rc = merge_later(x, w->key.partition, w->account);
-	}
-	g_array_free(mails, TRUE);
+	if (rc == OK)
+		rc = write_segment(x, t);
+	if (rc < 0)
+		return rc;
+	if (t->upto < t->last)
+		w->messages = MIN(w->messages, t->last - t->upto);
+	rc = drop_expunged(x, t->mailbox);
+	return rc == OK ? merge_later(x, w->key.partition, w->account) : rc;
+}
+
+int indexer_mailbox(struct indexer *x, struct waiting *w)
+{
+	struct turn t = { .mailbox = { w->key.partition, w->key.mailbox, 0, w->account },
+			  .last = UINT32_MAX,
+			  .mails = g_array_new(FALSE, FALSE, sizeof(struct mail)) };
+	/* The sort keys come first, because they take a fiftieth of the time. */
+	int rc = indexer_sort(x, t.mailbox);
+
+	while (rc == OK && (rc = index_segment(x, &t, w)) == OK && t.upto < t.last)
+		if (!x->hurries)
+			rc = ERR_BUSY; /* IX8 */
+	g_array_free(t.mails, TRUE);
 	if (rc == ERR_BUSY && x->hurries)
-		text_index_want(x->o.index, m); /* It keeps its priority for its next turn. */
+		text_index_want(x->o.index,
+				t.mailbox); /* It keeps its priority for its next turn. */
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }

@@ -1,5 +1,4 @@
 /* indexer_partition.c: a partition and the index are compared as a whole. */
-#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/indexer/indexer_private.h"
@@ -54,6 +53,7 @@ static int look_through(struct indexer *x, partition_id p, GArray *there)
 	struct store_snapshot *s = NULL;
 
 	atomic_store(&x->looked_at[p.v], store_pgen(x->store, p).generation);
+	indexer_sweep_later(x, p, SWEEP_ALL);
 	int rc = store_snapshot_open(x->store, &s);
 	if (rc == OK)
 		rc = look_at(x, s, p, there);
@@ -68,13 +68,21 @@ static int look_through(struct indexer *x, partition_id p, GArray *there)
 bool indexer_look(struct indexer *x)
 {
 	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	const uint32_t resets = text_index_resets(x->o.index), epoch = kv_epoch(x->o.state);
 	bool any = false;
 
+	/* The index has begun anew since the last time, or lost its end (X1, X2). */
+	if (resets != x->index_resets && !text_index_is_broken(x->o.index)) {
+		x->index_resets = resets;
+		for (unsigned i = x->shard; i < store_partitions(x->store); i += x->group->count)
+			atomic_store(&x->looked_at[i], 0);
+	}
 	for (unsigned i = x->shard; i < store_partitions(x->store) && !atomic_load(&x->stopping);
 	     i += x->group->count) {
 		struct pgen p = store_pgen(x->o.store, (partition_id){ (uint16_t)i });
 		bool full = g_hash_table_size(x->waiting) > INDEX_WAITING_MAX / 2;
 		bool is_due = p.generation != atomic_load(&x->looked_at[i]) ||
+			      epoch != x->aligned[i].epoch ||
 			      text_index_is_hidden(x->o.index, p.partition);
 
 		if (!is_due || full || !indexer_claim(x, p.partition))
@@ -143,8 +151,6 @@ static gint by_mailbox(gconstpointer va, gconstpointer vb)
 {
 	const struct indexed_mailbox *a = va, *b = vb;
 
-	if (a->partition.v != b->partition.v)
-		return a->partition.v < b->partition.v ? -1 : 1;
 	return (a->mailbox.v > b->mailbox.v) - (a->mailbox.v < b->mailbox.v);
 }
 
@@ -170,8 +176,9 @@ static int forget_others(struct indexer *x, const struct indexed_mailbox *marks,
 	return rc;
 }
 
-/* Of each account once: mailboxes come by account. */
-static int merge_all(struct indexer *x, const GArray *there, enum merge_scope scope)
+/* The mailboxes come by account. */
+static int for_accounts(struct indexer *x, const GArray *there,
+			int (*fn)(struct indexer *x, partition_id p, account_id a))
 {
 	int rc = OK;
 
@@ -179,71 +186,48 @@ static int merge_all(struct indexer *x, const GArray *there, enum merge_scope sc
 		const struct indexed_mailbox *m = &g_array_index(there, struct indexed_mailbox, i);
 
 		if (i == 0 || m[-1].account.v != m->account.v)
-			rc = indexer_merge(x, m->partition, m->account, scope);
+			rc = fn(x, m->partition, m->account);
 	}
 	return rc;
 }
 
-/* `marks` are those of one partition. One that is being imported is skipped: its old rows are
- * deleted anyway, and the end of the transfer schedules an erasure. */
-static int forget_in_partition(struct indexer *x, const struct indexed_mailbox *marks, size_t count,
-			       enum merge_scope scope)
+/* Forgets those of `marks` that the partition at hand does not have. */
+static int forget_mailboxes(struct indexer *x, GArray *marks,
+			    int (*each_account)(struct indexer *x, partition_id p, account_id a))
 {
-	partition_id p = marks->partition;
-	struct store_snapshot *s = NULL;
-
-	if (!indexer_claim(x, p))
-		return text_index_is_importing(x->o.index, p) ? OK : ERR_BUSY;
 	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	struct store_snapshot *s = NULL;
 	int rc = store_snapshot_open(x->store, &s);
 
 	if (rc == OK)
-		rc = look_at(x, s, p, there);
+		rc = look_at(x, s, x->partition, there);
 	store_snapshot_close(&s);
-	if (rc == OK)
-		rc = merge_all(x, there, scope);
+	if (rc == OK && each_account != NULL)
+		rc = for_accounts(x, there, each_account);
+	g_array_sort(marks, by_mailbox);
 	g_array_sort(there, by_mailbox);
 	if (rc == OK)
-		rc = forget_others(x, marks, count, there);
+		rc = forget_others(x, &g_array_index(marks, struct indexed_mailbox, 0), marks->len,
+				   there);
 	g_array_free(there, TRUE);
-	text_index_release(x->o.index, p);
-	return text_index_is_importing(x->o.index, p) ? OK : rc;
-}
-
-int indexer_forget_now(struct indexer *x, enum merge_scope scope)
-{
-	GArray *marks = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
-	int rc = text_index_each(x->o.index, keep_mark, marks);
-
-	g_array_sort(marks, by_mailbox);
-	for (guint i = 0, end; rc == OK && i < marks->len; i = end) {
-		const struct indexed_mailbox *first =
-			&g_array_index(marks, struct indexed_mailbox, i);
-
-		for (end = i + 1; end < marks->len; end++)
-			if (first[end - i].partition.v != first->partition.v)
-				break;
-		rc = forget_in_partition(x, first, end - i, scope);
-	}
-	if (rc == OK)
-		rc = text_index_tidy(x->o.index);
-	g_array_free(marks, TRUE);
 	return rc;
 }
 
-bool indexer_forget(struct indexer *x)
+/* A partition that is being imported is skipped: its old rows are deleted anyway, and the end of
+ * the transfer schedules an erasure. */
+int indexer_forget(struct indexer *x, partition_id p,
+		   int (*each_account)(struct indexer *x, partition_id p, account_id a))
 {
-	uint64_t now = clock_boot_ms();
-	bool first = x->next_sweep_ms == 0;
+	if (!indexer_claim(x, p))
+		return text_index_is_importing(x->o.index, p) ? OK : ERR_BUSY;
+	GArray *marks = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	int rc = text_index_each(x->o.index, p, keep_mark, marks);
 
-	if (x->shard > 0 || now < x->next_sweep_ms)
-		return false;
-	/* The index may have begun anew since the last time, or lost its end (X1, X2). */
-	if (!first)
-		indexer_look_again(x);
-	x->next_sweep_ms = now + INDEX_SWEEP_MILLISECONDS;
-	indexer_pause_others(x);
-	(void)indexer_forget_now(x, MERGE_HALF_DELETED); /* else the next time */
-	indexer_resume_others(x);
-	return true;
+	if (rc == OK && marks->len > 0)
+		rc = forget_mailboxes(x, marks, each_account);
+	if (rc == OK)
+		rc = text_index_tidy(x->o.index, p);
+	g_array_free(marks, TRUE);
+	text_index_release(x->o.index, p);
+	return text_index_is_importing(x->o.index, p) ? OK : rc;
 }

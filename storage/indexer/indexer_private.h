@@ -1,12 +1,14 @@
 /* indexer_private.h: the indexer's inside; for indexer*.c alone.
  *
- *   indexer.c             one thread: whose turn it is
+ *   indexer.c             one thread: what it does next
+ *   indexer_queue.c       the mailboxes that wait for their turn
  *   indexer_group.c       all threads together
  *   indexer_mailbox.c     the mails of one mailbox
  *   indexer_sorted.c      what SORT compares of them
  *   indexer_cold.c        the limit on reads from object stores
  *   indexer_erase.c       its part of an erasure pass
  *   indexer_partition.c   what a partition has that is not in the index, and the other way round
+ *   indexer_sweep.c       the hourly removal of deleted mailboxes and expunged messages
  *
  * Thread: the indexer's, if nothing else is said. */
 #ifndef STORAGE_INDEXER_INDEXER_PRIVATE_H
@@ -25,7 +27,8 @@ struct waiting {
 	account_id account;
 	uint64_t messages;
 	uint64_t first_ms; /* boot time: since when the first of them waits */
-	uint64_t last_ms;  /* boot time; 0: its turn has come; to come: not before it */
+	uint64_t due_ms;   /* boot time: when its turn comes; 0: now */
+	uint64_t number;   /* orders those with the same due_ms */
 	bool needs_store;  /* its next body is cold */
 };
 
@@ -46,6 +49,24 @@ struct cold_burst {
 struct rows_version {
 	uint32_t generation;
 	uint32_t epoch; /* of state/, which may fall back when it is reopened */
+};
+
+/* Why the next sweep visits a partition. */
+enum sweep_reason {
+	SWEEP_MAILBOXES = 1, /* one was deleted, or may have another UIDVALIDITY */
+	SWEEP_ALL = 2,       /* its changes are unknown */
+	SWEEP_RETRY = 4,     /* some messages could not be indexed, so it is looked through again */
+};
+
+struct sweep {
+	uint8_t *reasons;   /* by partition: a set of enum sweep_reason */
+	GHashTable *shrunk; /* the accounts that have lost messages */
+	uint64_t next_ms;   /* boot time: when the next sweep begins */
+
+	/* The running sweep visits the partitions, and then the accounts. */
+	bool visits_partitions;
+	unsigned next_partition;
+	GArray *accounts; /* struct mailbox_key */
 };
 
 struct note;
@@ -85,11 +106,15 @@ struct indexer {
 	/* The thread's. */
 	struct rows_version *aligned; /* by partition, those for which IX7 holds; {0}: none */
 	GHashTable *waiting;          /* struct waiting */
+	GTree *turns;                 /* the same, in the order of their turns */
+	uint64_t queued;              /* the last struct waiting.number */
 	GHashTable *unmerged;         /* struct unmerged */
 	_Atomic uint64_t messages;    /* in all of them and in notes; anyone reads */
 	_Atomic uint64_t oldest_ms; /* the first of all first_ms; 0: nothing waits; anyone reads */
 	uint64_t next_age_ms;       /* when it is looked for again */
-	uint64_t next_sweep_ms;
+	uint64_t next_look_ms;      /* while mailboxes have their turns */
+	uint32_t index_resets;      /* text_index_resets() at the last look */
+	struct sweep sweep;
 	unsigned naps_in_need; /* one after the other */
 	_Atomic uint64_t given_up;
 	bool hurries; /* the mailbox at hand is wanted (text_index_want()) */
@@ -126,12 +151,19 @@ bool indexer_rows_are_replaced(const struct indexer *x, partition_id p);
 bool indexer_has_room(const struct indexer *x);
 /* After each piece of work: deliveries come first. */
 void indexer_give_way(void *indexer);
-/* It waits for its turn from now on. */
-void indexer_wait(struct indexer *x, const struct waiting *news);
 
-/* One segment after the other, until nothing is missing. ERR_BUSY: more urgent work waits.
+void indexer_queue_init(struct indexer *x);
+void indexer_queue_free(struct indexer *x);
+/* Queues a mailbox, or adds the messages to a queued one. Its turn is postponed to news->due_ms,
+ * unless it has come already. */
+void indexer_wait(struct indexer *x, const struct waiting *news);
+/* Takes the mailbox whose turn it is, and sets x->hurries. Returns false if there is none. */
+bool indexer_take_next(struct indexer *x, struct waiting *ret);
+
+/* Takes a mailbox's turn (IX8), and lowers w->messages to those that remain.
+ * ERR_BUSY: it needs another turn.
  * ERR_WOULD_WAIT, ERR_UNAVAILABLE: the next body is cold, and may not or cannot be read now. */
-int indexer_mailbox(struct indexer *x, const struct waiting *w);
+int indexer_mailbox(struct indexer *x, struct waiting *w);
 
 /* Returns OK if the message's body may be read now, ERR_WOULD_WAIT during a pause, or an error. */
 int indexer_cold_admit(struct indexer *x, const struct message_info *info);
@@ -152,12 +184,21 @@ bool indexer_must_sort(const struct indexer *x, struct indexed_mailbox m, uint32
 
 /* Partitions whose rows are others than the last time. False: there was none, or too much waits. */
 bool indexer_look(struct indexer *x);
-/* Deleted mailboxes, old UIDVALIDITYs, partitions that are elsewhere by now. False: not due. */
-bool indexer_forget(struct indexer *x);
-/* The same immediately. */
-int indexer_forget_now(struct indexer *x, enum merge_scope scope);
+/* Removes a partition's deleted mailboxes and accounts and its old UIDVALIDITYs from the index.
+ * Calls `each_account`, which may be NULL, for the remaining accounts, under the claim. */
+int indexer_forget(struct indexer *x, partition_id p,
+		   int (*each_account)(struct indexer *x, partition_id p, account_id a));
 /* Makes indexer_look() compare all partitions with the index again. */
 void indexer_look_again(struct indexer *x);
+
+void indexer_sweep_init(struct indexer *x);
+void indexer_sweep_free(struct indexer *x);
+/* Makes the next sweep visit a partition of this thread. */
+void indexer_sweep_later(struct indexer *x, partition_id p, enum sweep_reason reason);
+void indexer_sweep_count_expunged(struct indexer *x, partition_id p, account_id a,
+				  uint32_t messages);
+/* Visits one partition or account, if a sweep is due or running. Returns false otherwise. */
+bool indexer_sweep_step(struct indexer *x);
 
 /* Takes the step that indexer_erase() waits for. False: there is none. */
 bool indexer_serve_erasure(struct indexer *x);

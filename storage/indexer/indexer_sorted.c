@@ -90,8 +90,10 @@ int indexer_sort(struct indexer *x, struct indexed_mailbox m)
 		    text_index_is_importing(x->o.index, m.partition))
 			rc = ERR_NOT_FOUND; /* IX3, IX5 */
 		/* SORT reads these messages itself until the lost one is healed or expunged. */
-		if (rc == ERR_CORRUPT || (rc == OK && slice.has_lost))
+		if (rc == ERR_CORRUPT || (rc == OK && slice.has_lost)) {
+			indexer_sweep_later(x, m.partition, SWEEP_RETRY);
 			rc = ERR_NOT_FOUND;
+		}
 		if (rc == OK)
 			rc = put_chunk(x, m, &slice, upto);
 	}

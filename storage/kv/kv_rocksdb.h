@@ -28,6 +28,8 @@ struct kv_rocksdb_options {
 	bool whole_indexes; /* write tables as 0.14.0 does, which cannot verify partitioned ones */
 };
 
+/* Returns the number of `threads` with which a store runs so many compactions at a time. */
+unsigned kv_rocksdb_threads_for(unsigned compactions);
 /* On failure `why` has RocksDB's own words. On 0 *ret owns it: kv_close(). */
 int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct buf *why);
 /* Evicts the cached blocks that are not in use. Does nothing if `kv` has another back end. */

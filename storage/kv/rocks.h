@@ -52,8 +52,8 @@ struct rocks {
 	rocksdb_readoptions_t *persisted;
 	struct tombstones *tombstones; /* rocks_tombstones.h */
 	int dir_fd;
-	unsigned flush_threads; /* its share of the process's */
-	bool still;             /* RK4 */
+	unsigned flush_threads, compaction_threads; /* its share of the process's */
+	bool still;                                 /* RK4 */
 	bool is_read_only;
 
 	/* Set before others see it. */

@@ -28,7 +28,7 @@ enum { JOBS_PER_FLUSH = 4 };
 static const char zstd_options[] = "compression=kZSTD;compression_opts={level=1};"
 				   "block_based_table_factory={enable_index_compression=false}";
 
-static _Atomic unsigned flush_threads;
+static _Atomic unsigned flush_threads, compaction_threads;
 
 static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "flags",
 							  "body",  "places",  "default" };
@@ -179,6 +179,25 @@ static void options_free(struct rocks *r)
 	rocksdb_readoptions_destroy(r->persisted);
 }
 
+static unsigned flushes_of(unsigned threads)
+{
+	return threads > JOBS_PER_FLUSH ? threads / JOBS_PER_FLUSH : 1;
+}
+
+static unsigned compactions_of(unsigned threads)
+{
+	return threads > flushes_of(threads) ? threads - flushes_of(threads) : 1;
+}
+
+unsigned kv_rocksdb_threads_for(unsigned compactions)
+{
+	unsigned threads = 1;
+
+	while (compactions_of(threads) < compactions)
+		threads++;
+	return threads;
+}
+
 static struct rocks *rocks_new(const struct rocks_options *o)
 {
 	struct rocks *r = mem_zalloc(1, sizeof(*r));
@@ -197,7 +216,8 @@ static struct rocks *rocks_new(const struct rocks_options *o)
 		r->options[i] = family_options(o, i);
 	r->unsynced = rocksdb_writeoptions_create();
 	rocksdb_writeoptions_disable_WAL(r->unsynced, 1);
-	r->flush_threads = o->threads > JOBS_PER_FLUSH ? o->threads / JOBS_PER_FLUSH : 1;
+	r->flush_threads = flushes_of(o->threads);
+	r->compaction_threads = r->is_read_only ? 0 : compactions_of(o->threads);
 	r->persisted = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_read_tier(r->persisted, 2);
 	return r;
@@ -254,18 +274,22 @@ static void words_put(struct buf *why, struct span text, const char *path, const
 	buf_free(&copy);
 }
 
-/* All databases of a process share the threads that flush, and one that hangs keeps its own. */
+/* All databases of a process share the threads that flush and compact. RocksDB would start only as
+ * many as the largest one needs. A database that hangs keeps its own. */
 static void threads_for_all(void)
 {
 	rocksdb_env_t *env = rocksdb_create_default_env();
 
 	rocksdb_env_set_high_priority_background_threads(env, (int)atomic_load(&flush_threads));
+	if (atomic_load(&compaction_threads) > 0)
+		rocksdb_env_set_background_threads(env, (int)atomic_load(&compaction_threads));
 	rocksdb_env_destroy(env);
 }
 
 void rocks_release_threads(const struct rocks *r)
 {
 	atomic_fetch_sub(&flush_threads, r->flush_threads);
+	atomic_fetch_sub(&compaction_threads, r->compaction_threads);
 }
 
 /* A read-only instance cannot create the families that an older release or an interrupted creation
@@ -316,6 +340,7 @@ int rocks_open(const struct rocks_options *o, struct rocks **ret, struct buf *wh
 	r->flushes =
 		rocks_flushes_found(r); /* of the runs before: the next one has another number */
 	atomic_fetch_add(&flush_threads, r->flush_threads);
+	atomic_fetch_add(&compaction_threads, r->compaction_threads);
 	threads_for_all();
 	*ret = r;
 	return OK;

@@ -60,17 +60,19 @@ void cut_put_usage(struct cut *c, uint64_t account, const Tm__UsageRow *row)
 			    cut_pack(c, &row->base));
 }
 
-void cut_tell(struct cut *c, uint64_t account, uint64_t mailbox, size_t messages)
+void cut_tell(struct cut *c, struct cut_news n)
 {
-	struct cut_news n = { { account }, { mailbox }, (uint32_t)messages };
 	struct cut_news *last =
 		c->news->len == 0 ? NULL
 				  : &g_array_index(c->news, struct cut_news, c->news->len - 1);
 
-	if (last != NULL && last->account.v == account && last->mailbox.v == mailbox)
-		last->messages += n.messages;
-	else
+	if (last == NULL || last->account.v != n.account.v || last->mailbox.v != n.mailbox.v) {
 		g_array_append_val(c->news, n);
+		return;
+	}
+	last->added += n.added;
+	last->expunged += n.expunged;
+	last->is_replaced |= n.is_replaced;
 }
 
 const struct cut_news *cut_news(const struct cut *c, size_t *count)

@@ -24,11 +24,12 @@
 
 struct cut; /* opaque; used again for cut after cut */
 
-/* A mailbox that got messages, or another row of its own (then it may be none). */
+/* What has happened to a mailbox. */
 struct cut_news {
 	account_id account;
 	mailbox_id mailbox;
-	uint32_t messages;
+	uint32_t added, expunged; /* messages; those of a deleted mailbox count when it is purged */
+	bool is_replaced;         /* it is deleted, or may have another UIDVALIDITY */
 };
 
 struct cut *cut_new(struct kv *state);

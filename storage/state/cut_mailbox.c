@@ -88,6 +88,7 @@ static void queue_purge(struct cut *c, account_id a, mailbox_id m, const Tm__Pur
 {
 	overlay_put(c->rows, TABLE_PURGE, key_purge(&c->key, c->p, a, m),
 		    row == NULL ? span_of("", 0) : cut_pack(c, &row->base));
+	cut_tell(c, (struct cut_news){ a, m, .is_replaced = true });
 }
 
 int cut_mailbox_deleted(struct cut *c, const Tm__MailboxDeleted *r)
@@ -135,7 +136,9 @@ int cut_mailbox_renamed(struct cut *c, const Tm__MailboxRenamed *r)
 	for (size_t i = 0; rc == OK && i < r->n_mailboxes; i++) {
 		rc = put_mailbox(c, r->account, r->mailboxes[i]->row);
 		if (rc == OK) { /* it may have another UIDVALIDITY */
-			cut_tell(c, r->account, r->mailboxes[i]->row->id, 0);
+			cut_tell(c, (struct cut_news){ { r->account },
+						       { r->mailboxes[i]->row->id },
+						       .is_replaced = true });
 			remember_renamed(c, r->account, r->mailboxes[i]);
 		}
 	}
@@ -285,7 +288,7 @@ static int purge_row(void *data, struct span key, struct span value)
 }
 
 /* The rows of its messages below `up_to` (0: all). */
-static int purge_messages(struct cut *c, mailbox_id m, uint32_t up_to)
+static int purge_messages(struct cut *c, account_id a, mailbox_id m, uint32_t up_to)
 {
 	static const enum table tables[] = { TABLE_MESSAGE, TABLE_FLAGS, TABLE_NOTE };
 	struct purge p = { c, NULL };
@@ -304,8 +307,10 @@ static int purge_messages(struct cut *c, mailbox_id m, uint32_t up_to)
 		if (rc == OK)
 			overlay_delete_range(c->rows, tables[i], range);
 	}
-	for (const struct purged *g = p.first; rc == OK && g != NULL; g = g->next)
+	for (const struct purged *g = p.first; rc == OK && g != NULL; g = g->next) {
 		cut_forget_message(c, g->mailbox, g->uid, &g->info);
+		cut_tell(c, (struct cut_news){ a, m, .expunged = 1 });
+	}
 	return rc;
 }
 
@@ -319,7 +324,7 @@ int cut_mailbox_purged(struct cut *c, const Tm__MailboxPurged *r)
 	int rc = cut_departures_purged(c, r);
 
 	if (rc == OK)
-		rc = purge_messages(c, m, r->up_to);
+		rc = purge_messages(c, (account_id){ r->account }, m, r->up_to);
 	if (rc < 0 || r->up_to != 0)
 		return rc;
 	overlay_delete_range(c->rows, TABLE_VANISHED, mailbox_range(c, TABLE_VANISHED, m));

@@ -191,7 +191,9 @@ int cut_messages_added(struct cut *c, const Tm__MessagesAdded *r)
 		rc = cut_put_counters(c, r->account, r->mailbox, r->counters);
 	if (rc == OK) {
 		cut_put_usage(c, r->account, r->usage);
-		cut_tell(c, r->account, r->mailbox, r->n_messages);
+		cut_tell(c, (struct cut_news){ { r->account },
+					       { r->mailbox },
+					       .added = (uint32_t)r->n_messages });
 		remember_added(c, r);
 	}
 	return rc;
@@ -367,7 +369,8 @@ int cut_messages_copied(struct cut *c, const Tm__MessagesCopied *r)
 		rc = cut_put_counters(c, r->account, r->target, r->counters);
 	if (rc == OK) {
 		cut_put_usage(c, r->account, r->usage);
-		cut_tell(c, r->account, r->target, count);
+		cut_tell(c, (struct cut_news){
+				    { r->account }, { r->target }, .added = (uint32_t)count });
 		remember_copied(c, r, count);
 	}
 	return rc;
@@ -510,6 +513,8 @@ static int expunge_all(struct cut *c, const Tm__MessagesExpunged *r)
 			rc = note_departures(c, r, s, &hidden, &next_hidden);
 		if (rc == OK)
 			rc = expunge_slice(c, s);
+		cut_tell(c, (struct cut_news){
+				    { r->account }, s->mailbox, .expunged = (uint32_t)s->count });
 	} while (rc == OK && s->count == SLICE);
 	return rc == OK && u.it.corrupt ? ERR_CORRUPT : rc;
 }

@@ -98,8 +98,8 @@ struct kv_range cut_range(struct cut *c, const struct key_parts *parts, unsigned
 
 int cut_put_counters(struct cut *c, uint64_t account, uint64_t mailbox, const Tm__CountersRow *row);
 void cut_put_usage(struct cut *c, uint64_t account, const Tm__UsageRow *row); /* accepts NULL */
-void cut_tell(struct cut *c, uint64_t account, uint64_t mailbox, size_t messages); /* the news */
-void cut_take_partition(struct cut *c, const Tm__PartitionRow *row);               /* likewise */
+void cut_tell(struct cut *c, struct cut_news n);
+void cut_take_partition(struct cut *c, const Tm__PartitionRow *row); /* likewise */
 
 /* Keys found by a walk, which must be over before the overlay changes. */
 struct found_keys {

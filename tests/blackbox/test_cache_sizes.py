@@ -6,6 +6,7 @@ import resource
 import pytest
 
 from lib.server import Server
+from tidemark.configuration import BEGIN
 
 pytestmark = pytest.mark.tidemark_only
 AUTO = "memory: {pages: auto, block-cache: auto, open-files: auto}\n"
@@ -19,15 +20,16 @@ class LimitedServer(Server):
         return ["prlimit", "--nofile=%d" % self.files, *super().command()]
 
 
-def chosen_sizes(extra: str, files: int) -> tuple[dict[str, int], str]:
+def chosen_sizes(extra: str, files: int, store: str = "state",
+                 loops: int = 2) -> tuple[dict[str, int], str]:
     """Returns the sizes that the server logs, and the options that RocksDB records."""
     if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < files:
         pytest.skip("the limit of open files is below %d" % files)
-    server = LimitedServer(extra="partitions: 1\n" + extra)
+    server = LimitedServer(extra="partitions: 1\n" + extra, loops=loops)
     server.files = files
     try:
         lines = "".join(line for line in server.start().logs if "cache sizes chosen" in line)
-        state = os.path.join(server.data, "state")
+        state = os.path.join(server.data, store)
         with open(os.path.join(state, max(n for n in os.listdir(state) if "OPTIONS" in n))) as f:
             return {key: int(n) for key, n in re.findall(r" (\w+)=(\d+)\b", lines)}, f.read()
     finally:
@@ -47,6 +49,23 @@ def test_the_store_gets_the_files_that_clients_leave(connections: int, more_file
 def test_an_existing_configuration_keeps_its_sizes() -> None:
     sizes, options = chosen_sizes("", 4096)
     assert not sizes and " max_open_files=%d\n" % DEFAULT_FILES in options
+
+
+def test_a_new_configuration_sizes_the_index() -> None:
+    new = "".join(re.findall(r"(?m)^(?:memory|search): .*\n", BEGIN))
+    sizes, options = chosen_sizes(new + "limits: {connections: 1000}\n", RESERVED_FILES + 1400,
+                                  "words", loops=8)
+    assert (sizes["open_files"], sizes["index_open_files"]) == \
+        (DEFAULT_FILES + 300, DEFAULT_FILES + 100)
+    assert sizes["index_cache_bytes"] == pytest.approx(sizes["block_cache_bytes"] / 4, abs=1)
+    assert " max_open_files=%d\n" % sizes["index_open_files"] in options
+    assert " max_background_jobs=3\n" in options  # a flush and two compactions
+
+
+def test_an_existing_configuration_keeps_the_sizes_of_the_index() -> None:
+    sizes, options = chosen_sizes(AUTO, 4096, "words", loops=8)
+    assert (sizes["index_cache_bytes"], sizes["index_open_files"]) == (1 << 20, DEFAULT_FILES)
+    assert " max_background_jobs=1\n" in options
 
 
 def test_a_low_limit_on_open_files_is_not_divided_among_shards() -> None:

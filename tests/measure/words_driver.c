@@ -256,11 +256,11 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	mail_init();
-	must(text_index_open(argv[1], &x), argv[1]);
+	must(text_index_open(argv[1], NULL, &x), argv[1]);
 	build(x, (uint32_t)strtoul(argv[2], NULL, 10));
 	copy_all(x, (uint32_t)strtoul(argv[2], NULL, 10));
 	text_index_close(&x);
-	must(text_index_open(argv[1], &x), argv[1]);
+	must(text_index_open(argv[1], NULL, &x), argv[1]);
 	text_index_figures(x, &f);
 	getrusage(RUSAGE_SELF, &u);
 	printf("%.0f bytes a mail on the disk, %llu segments; at most %ld MB of memory\n",

@@ -62,7 +62,7 @@ static struct text_index *open_index(const char *name)
 	struct buf path = { 0 };
 
 	buf_printf(&path, "%s/%s%c", dir.path, name, 0);
-	ck_assert_int_eq(text_index_open(path.at, &x), OK);
+	ck_assert_int_eq(text_index_open(path.at, NULL, &x), OK);
 	buf_free(&path);
 	return x;
 }

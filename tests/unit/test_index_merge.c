@@ -21,7 +21,7 @@ static void reopen(void)
 	g_autofree char *path = g_build_filename(dir.path, "words", NULL);
 
 	text_index_close(&words);
-	ck_assert_int_eq(text_index_open(path, &words), OK);
+	ck_assert_int_eq(text_index_open(path, NULL, &words), OK);
 }
 
 static uint64_t disk_bytes(void)

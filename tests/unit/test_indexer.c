@@ -15,11 +15,14 @@ struct node {
 	struct db *db;
 	struct flush_partition f;
 	struct entry_maker maker;
+	unsigned cores;
 };
 
 static void node_open(struct node *n, const struct fixture_dir *dir)
 {
-	struct db_options o = { .dir = dir->path, .partitions = 1, .index = DB_INDEX_KEPT_UP };
+	struct db_options o = {
+		.dir = dir->path, .partitions = 1, .cores = n->cores, .index = DB_INDEX_KEPT_UP
+	};
 	struct buf why = { 0 };
 
 	ck_assert_int_eq(db_open(&o, &n->db, &why), OK);
@@ -84,6 +87,44 @@ static void add_mail(struct node *n, uint64_t mailbox, uint32_t uid, const char 
 	arena_free(&a);
 }
 
+/* Each of the mails has its own body. */
+static void add_mails(struct node *n, uint64_t mailbox, uint32_t first, uint32_t last)
+{
+	static const char text[] = "Subject: a\r\n\r\nfoxes\r\n";
+	struct buf shape = { 0 };
+
+	shape_encode(mime_scan_whole(&n->maker.a, span_str(text)), &shape);
+	for (uint32_t uid = first; uid <= last;) {
+		maker_begin(&n->maker, 10);
+		for (unsigned i = 0; i < RECORDS_MAX && uid <= last; i++, uid++) {
+			guid body = make_guid((uint8_t)mailbox);
+
+			be32_put(body.b + sizeof(body.b) - 4, uid);
+			Tm__MessagesAdded *r =
+				put_message(&n->maker, mailbox, uid, uid + 1, body, text, 0);
+
+			r->messages[0]->shape = make_bytes(&n->maker, shape.at, shape.bytes);
+		}
+		node_write(n);
+	}
+	buf_free(&shape);
+}
+
+static void delete_mailbox(struct node *n, uint64_t mailbox, const char *name)
+{
+	maker_begin(&n->maker, 10);
+	Tm__MailboxDeleted *gone =
+		MAKE(&n->maker, MailboxDeleted, mailbox_deleted, MAILBOX_DELETED);
+
+	gone->account = 1;
+	gone->mailbox = mailbox;
+	gone->name = arena_strdup(&n->maker.a, span_str(name));
+	gone->tombstone = arena_alloc(&n->maker.a, sizeof(*gone->tombstone));
+	tm__tombstone_row__init(gone->tombstone);
+	gone->usage = make_usage(&n->maker, 0, 0);
+	node_write(n);
+}
+
 static uint32_t known(const struct node *n, uint64_t mailbox)
 {
 	struct indexed_mailbox m = { { 0 }, { mailbox }, (uint32_t)(1000 + mailbox), { 0 } };
@@ -127,16 +168,7 @@ START_TEST(it_follows_what_is_stored)
 	ck_assert_uint_eq(find(&n, 2, "fox"), 0);
 
 	/* What it missed it finds at the next start, and what is gone it forgets. */
-	Tm__MailboxDeleted *gone;
-	maker_begin(&n.maker, 10);
-	gone = MAKE(&n.maker, MailboxDeleted, mailbox_deleted, MAILBOX_DELETED);
-	gone->account = 1;
-	gone->mailbox = 2;
-	gone->name = arena_strdup(&n.maker.a, span_str("b"));
-	gone->tombstone = arena_alloc(&n.maker.a, sizeof(*gone->tombstone));
-	tm__tombstone_row__init(gone->tombstone);
-	gone->usage = make_usage(&n.maker, 0, 0);
-	node_write(&n);
+	delete_mailbox(&n, 2, "b");
 	ck_assert_int_eq(text_index_forget(n.db->index,
 					   (struct indexed_mailbox){ { 0 }, { 1 }, 1001, { 0 } }),
 			 OK);
@@ -203,10 +235,9 @@ static void add_three_mails(void *data)
 		add_mail(n, 1, uid, "Subject: b\r\n\r\noxen\r\n");
 }
 
-/* The turn of a mailbox lasts as long as an import into it does. */
 START_TEST(what_comes_during_a_turn_is_prepared_for_sorting)
 {
-	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
+	struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
 	const struct indexed_mailbox box = { { 0 }, { 1 }, 1001, { 1 } };
 	struct fixture_dir dir = dir_make();
 	struct node n = { 0 };
@@ -218,6 +249,7 @@ START_TEST(what_comes_during_a_turn_is_prepared_for_sorting)
 	add_mail(&n, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
 	text_index_pause_by(n.db->index, add_three_mails, &n);
 	ck_assert_int_eq(indexer_mailbox(n.db->indexer, &w), OK);
+	ck_assert_int_eq(indexer_mailbox(n.db->indexer, &w), OK);
 	ck_assert_uint_eq(known(&n, 1), 4);
 	ck_assert_uint_eq(text_index_sorted_known(n.db->index, box), 3);
 	node_close(&n);
@@ -227,34 +259,25 @@ START_TEST(what_comes_during_a_turn_is_prepared_for_sorting)
 }
 END_TEST
 
-static void take_turn(const struct node *n)
-{
-	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 } };
-
-	ck_assert(indexer_claim(n->db->indexer, w.key.partition));
-	ck_assert_int_eq(indexer_mailbox(n->db->indexer, &w), OK);
-	text_index_release(n->db->index, w.key.partition);
-}
-
 struct interrupted_node {
 	struct node node;
 	struct index_erasure *erasure; /* NULL: request a rebuild instead */
 };
 
-static void add_mails_and_interrupt(void *data)
+static void interrupt(void *data)
 {
 	struct interrupted_node *n = data;
 
-	add_three_mails(&n->node);
+	text_index_pause_by(n->node.db->index, NULL, NULL);
 	if (n->erasure != NULL)
 		indexer_erase(n->node.db->indexer, n->erasure);
 	else
 		indexer_rebuild(n->node.db->indexer);
 }
 
-START_TEST(arriving_mail_delays_no_erasure_and_no_rebuild)
+START_TEST(a_backlog_delays_no_erasure_and_no_rebuild)
 {
-	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
+	struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
 	struct kv_erasure progress = { 0 };
 	struct index_erasure erasure = { .progress = &progress };
 	struct interrupted_node n = { .erasure = _i % 2 == 0 ? &erasure : NULL };
@@ -264,19 +287,210 @@ START_TEST(arriving_mail_delays_no_erasure_and_no_rebuild)
 	maker_init(&n.node.maker);
 	node_open(&n.node, &dir);
 	add_account(&n.node, 1);
-	add_mail(&n.node, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
-	text_index_pause_by(n.node.db->index, add_mails_and_interrupt, &n);
+	add_mails(&n.node, 1, 1, INDEX_BATCH_MESSAGES);
+	add_mail(&n.node, 1, INDEX_BATCH_MESSAGES + 1, "Subject: b\r\n\r\noxen\r\n");
+	text_index_pause_by(n.node.db->index, interrupt, &n);
 	n.node.db->indexer->hurries = is_searched;
 	ck_assert_int_eq(indexer_mailbox(n.node.db->indexer, &w), ERR_BUSY);
-	ck_assert_uint_eq(known(&n.node, 1), 1);
+	ck_assert_uint_eq(known(&n.node, 1), INDEX_BATCH_MESSAGES);
 	ck_assert(text_index_is_wanted(n.node.db->index, 0) == is_searched);
 	ck_assert_int_eq(db_start(n.node.db), OK);
 	await(n.erasure != NULL ? atomic_load(&erasure.is_done)
 				: !indexer_rebuild_is_pending(n.node.db->indexer));
-	await(known(&n.node, 1) == 4);
-	ck_assert_uint_eq(find(&n.node, 1, "oxen"), 2 + 3 + 4);
+	await(known(&n.node, 1) == INDEX_BATCH_MESSAGES + 1);
+	ck_assert_uint_eq(find(&n.node, 1, "oxen"), INDEX_BATCH_MESSAGES + 1);
 	node_close(&n.node);
 	arena_free(&n.node.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
+/* How the indexer learns of its work in mailbox 2. */
+enum delay { BY_THE_FLUSHER, BY_THE_FLUSHER_AFTER_A_SEARCH, BY_THE_SCAN, BY_THE_SWEEP, DELAYS };
+
+struct busy_node {
+	struct node node;
+	uint32_t uid;   /* the last one of mailbox 1 */
+	bool owes_mail; /* to mailbox 2 */
+	_Atomic bool is_done;
+};
+
+/* Runs whenever the indexer writes, so mailbox 1 is always due. */
+static void keep_delivering(void *data)
+{
+	struct busy_node *n = data;
+
+	if (atomic_load(&n->is_done))
+		return;
+	add_mails(&n->node, 1, n->uid + 1, n->uid + INDEX_TURN_MESSAGES);
+	n->uid += INDEX_TURN_MESSAGES;
+	if (n->owes_mail)
+		add_mails(&n->node, 2, 1, 1);
+	n->owes_mail = false;
+}
+
+static void index_mailbox(const struct node *n, uint64_t mailbox)
+{
+	struct waiting w = { .key = { { 0 }, { mailbox } }, .account = { 1 } };
+
+	ck_assert(indexer_claim(n->db->indexer, w.key.partition));
+	ck_assert_int_eq(indexer_mailbox(n->db->indexer, &w), OK);
+	text_index_release(n->db->index, w.key.partition);
+}
+
+START_TEST(a_busy_mailbox_delays_nothing_else)
+{
+	struct busy_node n = { .owes_mail = _i < BY_THE_SCAN };
+	struct fixture_dir dir = dir_make();
+
+	maker_init(&n.node.maker);
+	node_open(&n.node, &dir);
+	add_account(&n.node, 2);
+	if (!n.owes_mail)
+		add_mails(&n.node, 2, 1, 1);
+	if (_i == BY_THE_SWEEP) {
+		index_mailbox(&n.node, 2);
+		delete_mailbox(&n.node, 2, "b");
+	} else {
+		node_close(&n.node);
+		node_open(&n.node, &dir);
+	}
+	add_mails(&n.node, 1, 1, n.uid = INDEX_TURN_MESSAGES);
+	if (_i == BY_THE_FLUSHER_AFTER_A_SEARCH)
+		text_index_want(n.node.db->index,
+				(struct indexed_mailbox){ { 0 }, { 1 }, 1001, { 1 } });
+	text_index_pause_by(n.node.db->index, keep_delivering, &n);
+	ck_assert_uint_eq(known(&n.node, 2), _i == BY_THE_SWEEP);
+	ck_assert_int_eq(db_start(n.node.db), OK);
+	await(known(&n.node, 2) == (_i != BY_THE_SWEEP));
+	atomic_store(&n.is_done, true);
+	indexer_stop(n.node.db->indexer);
+	node_close(&n.node);
+	arena_free(&n.node.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
+START_TEST(a_sweep_pauses_no_other_thread)
+{
+	struct fixture_dir dir = dir_make();
+	struct node n = { .cores = 8 };
+
+	maker_init(&n.maker);
+	node_open(&n, &dir);
+	add_account(&n, 2);
+	add_mails(&n, 2, 1, 1);
+	index_mailbox(&n, 2);
+	delete_mailbox(&n, 2, "b");
+	ck_assert_uint_eq(n.db->indexer->group->count, 2);
+	indexer_enter(n.db->indexer->group->at[1]); /* like a long turn */
+	ck_assert_int_eq(db_start(n.db), OK);
+	await(known(&n, 2) == 0);
+	indexer_leave(n.db->indexer->group->at[1]);
+	node_close(&n);
+	arena_free(&n.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
+/* Lets the hour pass. Returns the number of partitions and accounts that the sweep visits. */
+static unsigned sweep(const struct node *n)
+{
+	struct waiting w;
+	unsigned steps = 0;
+
+	while (indexer_take_next(n->db->indexer, &w))
+		continue;
+	n->db->indexer->sweep.next_ms = 0;
+	while (indexer_sweep_step(n->db->indexer))
+		steps++;
+	ck_assert(!indexer_look(n->db->indexer));
+	return steps - 1; /* one step chooses the accounts */
+}
+
+static uint64_t bodies(const struct node *n)
+{
+	struct text_index_figures f;
+
+	text_index_figures(n->db->index, &f);
+	return f.mails;
+}
+
+static void expunge(struct node *n, uint32_t first, uint32_t last)
+{
+	maker_begin(&n->maker, 10);
+	put_expunge(&n->maker, 1, first, last, 1000 + last)->counters->uidnext = 801;
+	node_write(n);
+}
+
+START_TEST(a_sweep_visits_only_what_has_changed)
+{
+	struct fixture_dir dir = dir_make();
+	struct node n = { 0 };
+
+	maker_init(&n.maker);
+	node_open(&n, &dir);
+	add_account(&n, 2);
+	add_mails(&n, 1, 1, 800);
+	index_mailbox(&n, 1);
+	ck_assert(indexer_look(n.db->indexer));
+	ck_assert_uint_eq(sweep(&n), 2);
+	add_mails(&n, 2, 1, 200);
+	index_mailbox(&n, 2);
+	ck_assert_uint_eq(sweep(&n), 0);
+
+	/* The first expunge costs a lookup of the account's size. Further ones add up. */
+	expunge(&n, 1, 1);
+	ck_assert_uint_eq(sweep(&n), 1);
+	expunge(&n, 2, 100);
+	ck_assert_uint_eq(sweep(&n), 0);
+	expunge(&n, 101, 130);
+	ck_assert_uint_eq(sweep(&n), 1);
+	ck_assert_uint_eq(bodies(&n), 1000);
+	expunge(&n, 131, 500);
+	ck_assert_uint_eq(sweep(&n), 1);
+	ck_assert_uint_eq(bodies(&n), 500);
+
+	/* A deleted mailbox keeps its bodies until it is purged. */
+	delete_mailbox(&n, 2, "b");
+	ck_assert_uint_eq(sweep(&n), 1);
+	ck_assert_uint_eq(known(&n, 2), 0);
+	maker_begin(&n.maker, 10);
+	Tm__MailboxPurged *purged = MAKE(&n.maker, MailboxPurged, mailbox_purged, MAILBOX_PURGED);
+
+	purged->account = 1;
+	purged->mailbox = 2;
+	node_write(&n);
+	ck_assert_uint_eq(sweep(&n), 1);
+	ck_assert_uint_eq(bodies(&n), 300);
+
+	maker_begin(&n.maker, 10);
+	put_account_deleted(&n.maker, 1, "joe");
+	node_write(&n);
+	ck_assert_uint_eq(sweep(&n), 1);
+	ck_assert_uint_eq(bodies(&n), 0);
+	ck_assert_uint_eq(sweep(&n), 0);
+	node_close(&n);
+	arena_free(&n.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
+START_TEST(a_lost_index_is_rebuilt_without_delay)
+{
+	struct fixture_dir dir = dir_make();
+	struct node n = { 0 };
+
+	maker_init(&n.maker);
+	node_open(&n, &dir);
+	add_account(&n, 1);
+	add_mails(&n, 1, 1, 3);
+	index_mailbox(&n, 1);
+	ck_assert(indexer_look(n.db->indexer) && !indexer_look(n.db->indexer));
+	text_index_clear(n.db->index); /* as after damage */
+	ck_assert(indexer_look(n.db->indexer));
+	node_close(&n);
+	arena_free(&n.maker.a);
 	dir_remove(&dir);
 }
 END_TEST
@@ -289,7 +503,7 @@ static void open_with_merge_due(struct node *n, const struct fixture_dir *dir)
 	add_account(n, 1);
 	for (uint32_t uid = 1; uid <= INDEX_MERGE_SEGMENTS; uid++) {
 		add_mail(n, 1, uid, "Subject: a\r\n\r\nfoxes\r\n");
-		take_turn(n);
+		index_mailbox(n, 1);
 	}
 	ck_assert_uint_eq(find(n, 1, "fox"), 1 + 2 + 3 + 4);
 }
@@ -305,7 +519,7 @@ START_TEST(a_partition_that_leaves_and_returns_loses_no_word)
 	ck_assert(indexer_merge_next(n.db->indexer));
 	ck_assert_uint_eq(known(&n, 1), 0);
 	store_set_pgen(n.db->store, n.f.p);
-	take_turn(&n);
+	index_mailbox(&n, 1);
 	ck_assert_uint_eq(find(&n, 1, "fox"), 1 + 2 + 3 + 4);
 	node_close(&n);
 	arena_free(&n.maker.a);
@@ -335,7 +549,7 @@ END_TEST
 /* Also in the middle of its work: room is for what makes more of it. */
 START_TEST(it_waits_while_the_disk_is_short)
 {
-	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
+	struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
 	struct fixture_dir dir = dir_make();
 	struct node n = { 0 };
 
@@ -361,7 +575,7 @@ END_TEST
 START_TEST(what_is_searched_comes_first)
 {
 	const struct indexed_mailbox box = { { 0 }, { 1 }, 1001, { 1 } };
-	const struct waiting other = { .key = { { 0 }, { 2 } }, .account = { 1 }, .messages = 1 };
+	struct waiting other = { .key = { { 0 }, { 2 } }, .account = { 1 }, .messages = 1 };
 	struct fixture_dir dir = dir_make();
 	struct node n = { 0 };
 
@@ -436,7 +650,11 @@ int main(void)
 	tcase_add_test(t, it_follows_what_is_stored);
 	tcase_add_test(t, it_prepares_what_is_sorted);
 	tcase_add_test(t, what_comes_during_a_turn_is_prepared_for_sorting);
-	tcase_add_loop_test(t, arriving_mail_delays_no_erasure_and_no_rebuild, 0, 4);
+	tcase_add_loop_test(t, a_backlog_delays_no_erasure_and_no_rebuild, 0, 4);
+	tcase_add_loop_test(t, a_busy_mailbox_delays_nothing_else, 0, DELAYS);
+	tcase_add_test(t, a_sweep_pauses_no_other_thread);
+	tcase_add_test(t, a_sweep_visits_only_what_has_changed);
+	tcase_add_test(t, a_lost_index_is_rebuilt_without_delay);
 	tcase_add_test(t, a_partition_that_leaves_and_returns_loses_no_word);
 	tcase_add_test(t, a_merge_takes_no_replaced_row_for_a_deleted_message);
 	tcase_add_test(t, it_waits_while_the_disk_is_short);

@@ -484,7 +484,7 @@ static struct text_index *index_of(const struct box *b, const struct fixture_dir
 	struct arena a;
 
 	arena_init(&a);
-	ck_assert_int_eq(text_index_open(dir->path, &x), OK);
+	ck_assert_int_eq(text_index_open(dir->path, NULL, &x), OK);
 	struct index_writer *w = index_writer_new(x, m, (account_id){ 1 });
 	for (uint32_t uid = 1; uid <= upto; uid++) {
 		struct fake_message *f = &b->store->at[uid];

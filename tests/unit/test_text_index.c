@@ -368,7 +368,7 @@ static void run_history(struct test_random *r, const char *dir, uint32_t count)
 	struct text_index *x = NULL;
 	uint32_t known = 0;
 
-	ck_assert_int_eq(text_index_open(dir, &x), OK);
+	ck_assert_int_eq(text_index_open(dir, NULL, &x), OK);
 	while (known < count) {
 		uint32_t upto = known + 1 + random_below(r, 60);
 
@@ -380,7 +380,7 @@ static void run_history(struct test_random *r, const char *dir, uint32_t count)
 			merge(x, known, random_below(r, 2) == 0);
 		if (random_below(r, 4) == 0) {
 			text_index_close(&x);
-			ck_assert_int_eq(text_index_open(dir, &x), OK);
+			ck_assert_int_eq(text_index_open(dir, NULL, &x), OK);
 		}
 		for (int i = 0; i < 4; i++) {
 			struct text_needle *n = some_needle(r, known);
@@ -434,7 +434,8 @@ static void check_each(struct text_index *x, const char *expected)
 {
 	struct buf all = { 0 };
 
-	ck_assert_int_eq(text_index_each(x, collect, &all), OK);
+	for (uint16_t p = 0; p < 6; p++)
+		ck_assert_int_eq(text_index_each(x, (partition_id){ p }, collect, &all), OK);
 	ck_assert_msg(buf_is(&all, expected), "%s", buf_z(&all));
 	buf_free(&all);
 }
@@ -473,7 +474,7 @@ START_TEST(mailboxes_are_apart)
 	struct fixture_dir d = dir_make();
 	struct text_index *x = NULL;
 
-	ck_assert_int_eq(text_index_open(d.path, &x), OK);
+	ck_assert_int_eq(text_index_open(d.path, NULL, &x), OK);
 	build_one(x, box, joe, "Subject: one\n\n");
 	build_one(x, renumbered, ann, "Subject: two\n\n");
 	build_one(x, other, joe, "Subject: one\n\n");
@@ -499,7 +500,7 @@ START_TEST(copies_share_their_words)
 	struct text_index_figures f;
 	struct text_index *x = NULL;
 
-	ck_assert_int_eq(text_index_open(d.path, &x), OK);
+	ck_assert_int_eq(text_index_open(d.path, NULL, &x), OK);
 	build_one(x, box, joe, "Subject: one\n\n");
 	const guid body = { { 0x9e, 0x37, 0x79, 0xb1 } }; /* mail_put()'s of UID 1 */
 	struct index_writer *w = index_writer_new(x, archive, joe);
@@ -516,10 +517,10 @@ START_TEST(copies_share_their_words)
 	index_writer_free(&w);
 
 	ck_assert_int_eq(text_index_forget(x, box), OK);
-	ck_assert_int_eq(text_index_tidy(x), OK);
+	ck_assert_int_eq(text_index_tidy(x, box.partition), OK);
 	ck_assert_uint_eq(count_hits(x, archive, "one"), 1);
 	ck_assert_int_eq(text_index_forget(x, archive), OK);
-	ck_assert_int_eq(text_index_tidy(x), OK);
+	ck_assert_int_eq(text_index_tidy(x, box.partition), OK);
 	text_index_figures(x, &f);
 	ck_assert_uint_eq(f.mails, 0);
 	text_index_close(&x);
@@ -535,10 +536,10 @@ START_TEST(an_old_format_begins_anew)
 	char path[100];
 
 	snprintf(path, sizeof(path), "%s/state", d.path);
-	ck_assert_int_eq(text_index_open(path, &x), OK);
+	ck_assert_int_eq(text_index_open(path, NULL, &x), OK);
 	build_one(x, box, joe, "Subject: one\n\n");
 	text_index_close(&x);
-	ck_assert_int_eq(text_index_open(path, &x), OK);
+	ck_assert_int_eq(text_index_open(path, NULL, &x), OK);
 	ck_assert_uint_eq(text_index_known(x, box), 1);
 	text_index_close(&x);
 
@@ -550,7 +551,7 @@ START_TEST(an_old_format_begins_anew)
 	ck_assert_int_eq(kv_flush(kv), OK);
 	kv_close(&kv);
 
-	ck_assert_int_eq(text_index_open(path, &x), OK);
+	ck_assert_int_eq(text_index_open(path, NULL, &x), OK);
 	ck_assert_uint_eq(text_index_known(x, box), 0);
 	build_one(x, box, joe, "Subject: one\n\n");
 	ck_assert_uint_eq(count_hits(x, box, "one"), 1);
@@ -634,7 +635,7 @@ START_TEST(the_old_index_serves_until_the_new_one_is_ready)
 	make_old(&d);
 	for (int i = 0; i < 2; i++) {
 		text_index_close(&x);
-		ck_assert_int_eq(text_index_open(path, &x), OK);
+		ck_assert_int_eq(text_index_open(path, NULL, &x), OK);
 		ck_assert_uint_eq(text_index_known(x, box), 0);
 		check_hits(x, "foxes", "1:3", "1,3");
 		check_hits(x, "slow", "2:3", "3");
@@ -683,11 +684,11 @@ START_TEST(damage_is_mended)
 	struct text_needle *n = NULL;
 	struct text_hits hits = { 0 };
 
-	ck_assert_int_eq(text_index_open(d.path, &x), OK);
+	ck_assert_int_eq(text_index_open(d.path, NULL, &x), OK);
 	build_one(x, box, joe, "Subject: one\n\n");
 	text_index_close(&x);
 	nftw(d.path, spoil, 16, FTW_PHYS);
-	ck_assert_int_eq(text_index_open(d.path, &x), OK);
+	ck_assert_int_eq(text_index_open(d.path, NULL, &x), OK);
 	ck_assert_int_eq(text_needle_new(span_str("one"), &n), OK);
 	if (text_index_find(x, box, INDEX_TEXT, n, &hits) == OK && hits.known == 1)
 		ck_assert(uidset_has(&hits.maybe, 1));
@@ -707,7 +708,7 @@ START_TEST(a_writer_may_be_given_up)
 	struct fixture_dir d = dir_make();
 	struct text_index *x = NULL;
 
-	ck_assert_int_eq(text_index_open(d.path, &x), OK);
+	ck_assert_int_eq(text_index_open(d.path, NULL, &x), OK);
 	struct index_writer *w = index_writer_new(x, box, joe);
 	index_writer_free(&w);
 	ck_assert_ptr_null(w);

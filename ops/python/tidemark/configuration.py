@@ -27,6 +27,7 @@ auth: {min-password-length: 8, reject-weak-passwords: true, notify-owner: true,
 # The number of connections was derived from this machine's memory and file limit.
 limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}
 memory: {pages: auto, block-cache: auto, open-files: auto}
+search: {cache: auto, open-files: auto, compaction-threads: auto}
 # Forwarding and vacation replies need Sieve and the relay, which is your MTA.
 sieve: {enabled: true}
 sending: {relay: "smtp://127.0.0.1:25", limit-smtp: true, check-from: true, enforce-dmarc: true,

@@ -20,12 +20,14 @@ from .large_report import report
 from .large_steps import Rows, Steps, measure_idle_period
 from .tool import Failed, machine, say
 
-STEPS = ("start", "clients", "kill", "check", "backup", "scrub", "rebuild", "snapshot", "idle")
-NEED_SCRATCH = {"backup", "rebuild", "snapshot"}
+STEPS = ("start", "clients", "lone", "kill", "check", "backup", "scrub", "rebuild", "snapshot",
+         "reindex", "idle")
+NEED_SCRATCH = {"backup", "rebuild", "snapshot", "reindex"}
 MAILBOXES_MIN = 2
 CACHES_MIB = {"memory.block-cache": 256, "memory.pages": 512}  # the defaults
 SCALE = 20
-OPEN_FILES = 32 * 4096  # of a new configuration, with the 32 GiB of `bench hoster`
+# Of a new configuration, with the 32 GiB of `bench hoster`.
+OPEN_FILES, INDEX_OPEN_FILES, INDEX_CACHE_MIB = 32 * 4096, 32 * 512, 1024
 # The fill has the default caches, and one loop makes the largest batches.
 FILL_OPTIONS = {"loops": 1, "log.level": "warn"}
 
@@ -58,8 +60,12 @@ def parse_steps(text: str | None) -> list[str]:
 def parse_options(texts: list[str], program: str) -> Json:
     """Returns the options of the measured nodes."""
     options: Json = {name: "%dK" % (mib * 1024 // SCALE) for name, mib in CACHES_MIB.items()}
-    if b" open-files:" in subprocess.run([program, "--print-config"], capture_output=True).stdout:
+    known = subprocess.run([program, "--print-config"], capture_output=True).stdout
+    if b" open-files:" in known:
         options["memory.open-files"] = OPEN_FILES // SCALE
+    if b" compaction-threads:" in known:
+        options["search.open-files"] = INDEX_OPEN_FILES // SCALE
+        options["search.cache"] = "%dK" % (INDEX_CACHE_MIB * 1024 // SCALE)
     for text in texts:
         name, _, value = text.partition("=")
         if not value or name.partition(".")[0] in ("data", "cluster", "cold", "standby"):
@@ -73,7 +79,8 @@ def parse_options(texts: list[str], program: str) -> Json:
 
 def fill_node(fill: Fill, measured: LargeNode) -> Rows:
     node = LargeNode(measured.program, measured.folder,
-                     FILL_OPTIONS | {"search.index": measured.index})
+                     FILL_OPTIONS | {name: value for name, value in measured.options.items()
+                                     if name.startswith("search.")})
     with node.running() as running:
         appended = fill.complete(node)
         say("waiting for the rows, the index and the compression")

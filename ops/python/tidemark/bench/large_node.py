@@ -3,6 +3,7 @@ it, so no server is left on the data."""
 from __future__ import annotations
 
 import contextlib
+import glob
 import json
 import os
 import re
@@ -113,6 +114,15 @@ class LargeNode(System):
 
     def work_since(self, before: dict[str, float], operations: int = 1) -> dict[str, float]:
         return {key: (now - before[key]) / operations for key, now in self.work().items()}
+
+    def indexer_work(self) -> dict[str, float]:
+        """Returns what the indexer's threads have consumed, so without RocksDB's compactions."""
+        used = {"rchar": 0.0, "cpu_us": 0.0}
+        for thread in glob.glob("/proc/%d/task/*/" % self.process.pid):
+            if read(thread + "comm").startswith("indexer"):
+                used["rchar"] += int(re.findall(r"rchar: (\d+)", read(thread + "io"))[0])
+                used["cpu_us"] += int(read(thread + "schedstat").split()[0]) / 1000
+        return used
 
     def peak_bytes(self) -> int:
         """Returns the highest resident memory since the start."""

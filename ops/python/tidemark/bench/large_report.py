@@ -11,6 +11,7 @@ UNITS = {"rchar": ("KB read", 1e3), "cpu_us": ("CPU ms", 1e3), "seconds": ("s", 
 # The row, its title, the amounts that must not exceed the ratio, and those that may grow.
 ROWS = (
     ("delivery", "Delivery", "rchar cpu_us", ""),
+    ("lone", "Indexing a lone message", "rchar cpu_us", ""),
     ("fetch", "FETCH of a random message", "rchar cpu_us", ""),
     ("select", "First SELECT", "rchar cpu_us", ""),
     ("start", "Start to the first answer", "seconds", ""),
@@ -18,6 +19,7 @@ ROWS = (
     ("start-until-idle", "Start until idle", "", "rchar cpu_us"),
     ("incremental", "Incremental backup", "rchar cpu_us", "new_bytes"),
     ("idle", "Idle period", "rchar cpu_us", ""),
+    ("reindex", "Rebuilding the index", "", "seconds cpu_us peak_bytes"),
     ("node", "Memory of the node", "", "peak_bytes"),
     ("check", "Memory of check", "", "peak_bytes"),
     ("backup", "Memory of a backup", "", "peak_bytes node_peak_bytes"),

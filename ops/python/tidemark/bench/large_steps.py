@@ -31,6 +31,7 @@ STARTS = 3
 SESSIONS_MAX, SENDERS = 200, 8
 FEW_PART = 4  # of the operations are delivered before a kill, and between two backups
 BASELINE_SECONDS = 5
+LONE_ROUNDS = 4  # INDEX_MERGE_SEGMENTS
 # The hourly scan of all accounts first runs within this time. Its cost belongs to the idle period.
 FIRST_SCAN_SECONDS = 70
 # A copy has no search index, and a rebuild would be followed by an erasure.
@@ -160,6 +161,34 @@ class Steps:
             rows = self.measure_reads(accounts[self.sessions:2 * self.sessions])
             rows["delivery"] = self.measure_deliveries(accounts)
             return rows | {"node": {"peak_bytes": self.node.peak_bytes()}}
+
+    # ---- the search index ----
+
+    def lone(self) -> Rows:
+        """Each round delivers one message to each account. The rounds include a merge of each."""
+        if not self.node.index:
+            return {}
+        accounts = self.some_accounts()
+        with self.settled() as running:
+            before = self.node.indexer_work()
+            for _ in range(LONE_ROUNDS):
+                message = self.fill.kind.generate(self.fill.messages + self.rng.randrange(10**6))
+                for_all(lambda i: client.deliver(running, [(a, message) for a in
+                                                           accounts[i::SENDERS]]),
+                        list(range(min(SENDERS, len(accounts)))))
+                upkeep.settle([running])
+            return {"lone": {key: (now - before[key]) / (LONE_ROUNDS * len(accounts))
+                             for key, now in self.node.indexer_work().items()}}
+
+    def reindex(self) -> Rows:
+        """A copy has no index, so it builds one."""
+        if not self.node.index:
+            return {}
+        with self.scratch_folder(), (node := self.copy()).running({"search.index": True}) as running:
+            upkeep.settle([running])
+            if upkeep.metric(node.admin, "tidemark_search_index_messages") < self.fill.messages / 2:
+                raise client.Wrong("the new index lacks messages; the log is " + node.log)
+            return {"reindex": node.work() | {"peak_bytes": node.peak_bytes()}}
 
     # ---- maintenance ----
 
