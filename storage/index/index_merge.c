@@ -12,6 +12,7 @@
 #define GONE UINT32_MAX
 /* So many mails of a segment stand for all. The first ones are enough if none of them is gone. */
 enum { SAMPLES = 32, FIRST_SAMPLES = 8 };
+enum { DELETED_SINGLY_MAX_BLOCKS = 16 };
 enum { FREED_PART = 8, SMALL_STORE_BYTES = 256 << 20 };
 
 /* A segment on its way into another one: at one of its tokens. */
@@ -326,6 +327,26 @@ static int delete_bodies(struct index_merge *g)
 	return rc == ERR_NOT_FOUND ? ERR_CORRUPT : rc;
 }
 
+/* After each range deletion, RocksDB sorts all those in its memtable again. Lone messages cause
+ * many small merges, whose rows are therefore deleted one by one. */
+static void delete_source(struct index_merge *g, const struct source *s)
+{
+	struct kv_batch *b = g->out.batch;
+	struct index_key k;
+
+	if (s->head.blocks > DELETED_SINGLY_MAX_BLOCKS) {
+		index_segment_delete(b, g->owner, s->id);
+		return;
+	}
+	kv_batch_delete(b, KV_SMALL, index_key_segment(&k, INDEX_HEADS, g->owner, s->id));
+	for (uint32_t i = 0; i < s->head.blocks; i++) {
+		kv_batch_delete(b, KV_MESSAGE,
+				index_key_block(&k, INDEX_WORDS, g->owner, s->id, i));
+		kv_batch_delete(b, KV_MESSAGE,
+				index_key_block(&k, INDEX_POSTS, g->owner, s->id, i));
+	}
+}
+
 static int merge_end(struct index_merge *g)
 {
 	struct index_list l = { 0 };
@@ -347,7 +368,7 @@ static int merge_end(struct index_merge *g)
 		if (g->to.mails == 0)
 			index_segment_delete(g->out.batch, g->owner, g->to.id);
 		for (uint32_t i = 0; i < g->count; i++)
-			index_segment_delete(g->out.batch, g->owner, g->sources[i].id);
+			delete_source(g, &g->sources[i]);
 		index_list_write(g->out.batch, g->owner, &l);
 		rc = index_write(g->index, g->out.batch);
 	}

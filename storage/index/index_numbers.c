@@ -154,22 +154,31 @@ static void known_put(struct kv_batch *b, struct indexed_mailbox m, const struct
 	buf_free(&row);
 }
 
-static int read_chunks(struct kv *kv, const struct kv_snapshot *s, struct indexed_mailbox m,
-		       uint32_t from, struct index_numbers *ret)
+int index_numbers_read(struct kv *kv, const struct kv_snapshot *s, struct indexed_mailbox m,
+		       struct index_numbers *ret)
 {
 	struct index_key lo, hi;
 	struct kv_range range = {
-		index_key_segment(&lo, INDEX_NUMBERS, owner_mailbox(m), from),
+		index_key_segment(&lo, INDEX_NUMBERS, owner_mailbox(m), 0),
 		index_key_segment(&hi, INDEX_NUMBERS, owner_mailbox(m), UINT32_MAX),
 	};
 
 	return kv_iterate(kv, s, KV_SMALL, range, runs_get, ret);
 }
 
-int index_numbers_read(struct kv *kv, const struct kv_snapshot *s, struct indexed_mailbox m,
-		       struct index_numbers *ret)
+/* The chunk must exist. Unlike an iteration, a lookup skips the levels that lack it. */
+static int read_chunk(struct kv *kv, struct indexed_mailbox m, uint32_t chunk,
+		      struct index_numbers *ret)
 {
-	return read_chunks(kv, s, m, 0, ret);
+	struct buf row = { 0 };
+	struct index_key k;
+	struct span key = index_key_segment(&k, INDEX_NUMBERS, owner_mailbox(m), chunk);
+	int rc = kv_get(kv, NULL, KV_SMALL, key, &row);
+
+	if (rc == OK)
+		rc = runs_get(ret, key, buf_span(&row));
+	buf_free(&row);
+	return rc == ERR_NOT_FOUND ? ERR_CORRUPT : rc;
 }
 
 /* In rows from chunk `at` on. */
@@ -201,7 +210,7 @@ int index_numbers_append(struct kv *kv, struct kv_batch *b, struct indexed_mailb
 {
 	uint32_t last = k->chunks == 0 ? 0 : k->chunks - 1;
 	struct index_numbers n = { 0 };
-	int rc = read_chunks(kv, NULL, m, last, &n);
+	int rc = k->chunks == 0 ? OK : read_chunk(kv, m, last, &n);
 
 	for (uint32_t i = 0; rc == OK && i < more->count; i++)
 		add_run(&n, more->at[i]);

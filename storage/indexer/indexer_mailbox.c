@@ -7,6 +7,8 @@
 
 #include <glib.h>
 
+enum { LOOKED_UP_MAX = 16 }; /* more mails are found by a walk */
+
 struct mail {
 	msg_uid uid;
 	struct message_info info;
@@ -15,9 +17,10 @@ struct mail {
 /* A mailbox during its turn. */
 struct turn {
 	struct indexed_mailbox mailbox;
-	uint32_t last; /* the highest UID when the turn began; later mails bring another turn */
-	GArray *mails; /* struct mail: those of the next segment */
-	uint32_t upto; /* up to this UID, they are all */
+	uint32_t last;  /* the highest UID when the turn began; later mails bring another turn */
+	uint32_t known; /* the index has the mails up to this UID */
+	GArray *mails;  /* struct mail: those of the next segment */
+	uint32_t upto;  /* up to this UID, they are all */
 };
 
 /* Not on its way down, and not while the disk is nearly full: others need that room. */
@@ -89,12 +92,31 @@ static int keep_mail(void *data, msg_uid uid, const struct message_info *info)
 	return mails->len == INDEX_BATCH_MESSAGES;
 }
 
+static int read_mails(struct store_snapshot *s, struct turn *t)
+{
+	const struct indexed_mailbox m = t->mailbox;
+
+	if (t->upto - t->known > LOOKED_UP_MAX)
+		return store_messages_from(s, m.partition, m.mailbox, (msg_uid){ t->known + 1 },
+					   keep_mail, t->mails);
+	for (uint32_t before = t->known; before < t->upto; before++) {
+		struct mail mail = { .uid = { before + 1 } };
+		int rc = store_message_at(s, m.partition, m.mailbox, mail.uid, &mail.info);
+
+		if (rc == OK)
+			g_array_append_val(t->mails, mail);
+		else if (rc != ERR_NOT_FOUND)
+			return rc;
+	}
+	return OK;
+}
+
 /* Finds the next mails that are not in the index. ERR_NOT_FOUND: nothing is missing. */
 static int find_mails(struct indexer *x, struct turn *t)
 {
 	struct indexed_mailbox *m = &t->mailbox;
 	struct store_snapshot *s = NULL;
-	uint32_t uidnext = 0, known = 0;
+	uint32_t uidnext = 0;
 	int rc = store_snapshot_open(x->store, &s);
 
 	g_array_set_size(t->mails, 0);
@@ -102,17 +124,16 @@ static int find_mails(struct indexer *x, struct turn *t)
 		rc = store_numbers(s, m->partition, m->account, m->mailbox, &m->uidvalidity,
 				   &uidnext);
 	if (rc == OK) {
-		known = text_index_known(x->o.index, *m);
+		t->known = text_index_known(x->o.index, *m);
 		t->upto = uidnext - 1;
 		t->last = MIN(t->last, t->upto);
-		if (known < t->upto)
-			rc = store_messages_from(s, m->partition, m->mailbox,
-						 (msg_uid){ known + 1 }, keep_mail, t->mails);
+		if (t->known < t->upto)
+			rc = read_mails(s, t);
 	}
 	store_snapshot_close(&s);
 	if (t->mails->len == INDEX_BATCH_MESSAGES)
 		t->upto = g_array_index(t->mails, struct mail, t->mails->len - 1).uid.v;
-	return rc == OK && known >= t->upto ? ERR_NOT_FOUND : rc;
+	return rc == OK && t->known >= t->upto ? ERR_NOT_FOUND : rc;
 }
 
 /* The mails up to the first that cannot be read: OK, or why that is so. */
@@ -145,6 +166,11 @@ static int write_segment(struct indexer *x, struct turn *t)
 	const struct indexed_mailbox m = t->mailbox;
 	struct index_writer *w = index_writer_new(x->o.index, m, m.account);
 
+	/* The writer may have reopened the index. If that lost mails, it would leave a gap. */
+	if (text_index_known(x->o.index, m) != t->known) {
+		index_writer_free(&w);
+		return ERR_IO;
+	}
 	x->bodies = store_view_open(x->store, "", &x->stopping);
 	int rc = add_mails(x, w, m, t->mails, &t->upto);
 	int written = may_go_on(x);
@@ -152,7 +178,7 @@ static int write_segment(struct indexer *x, struct turn *t)
 	store_view_close(&x->bodies);
 	if (indexer_rows_are_replaced(x, m.partition))
 		rc = ERR_BUSY;
-	else if (written == OK && t->upto > text_index_known(x->o.index, m))
+	else if (written == OK && t->upto > t->known)
 		written = index_writer_finish(&w, t->upto);
 	index_writer_free(&w);
 	if (rc == ERR_NOT_FOUND || written == ERR_NOT_FOUND)
@@ -287,6 +313,11 @@ static int index_segment(struct indexer *x, struct turn *t, struct waiting *w)
 {
 	int rc = must_yield(x) ? ERR_BUSY : find_mails(x, t);
 
+	/* The sort keys come first, because they take a fiftieth of the time. */
+	if (rc == OK && (w->must_sort || indexer_may_have_to_sort(t->known, t->last)))
+		rc = indexer_sort(x, t->mailbox);
+	else if (rc == ERR_NOT_FOUND && (rc = indexer_sort(x, t->mailbox)) == OK)
+		return ERR_NOT_FOUND;
 	if (rc == OK)
 		rc = write_segment(x, t);
 	if (rc < 0)
@@ -302,8 +333,7 @@ int indexer_mailbox(struct indexer *x, struct waiting *w)
 	struct turn t = { .mailbox = { w->key.partition, w->key.mailbox, 0, w->account },
 			  .last = UINT32_MAX,
 			  .mails = g_array_new(FALSE, FALSE, sizeof(struct mail)) };
-	/* The sort keys come first, because they take a fiftieth of the time. */
-	int rc = indexer_sort(x, t.mailbox);
+	int rc = OK;
 
 	while (rc == OK && (rc = index_segment(x, &t, w)) == OK && t.upto < t.last)
 		if (!x->hurries)

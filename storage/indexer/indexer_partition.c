@@ -41,7 +41,9 @@ static int note_mailbox(struct indexer *x, struct store_snapshot *s, struct inde
 	if (rc != OK)
 		return rc;
 	uint32_t known = text_index_known(x->o.index, m);
-	if (known + 1 >= uidnext && !indexer_must_sort(x, m, uidnext))
+
+	w.must_sort = indexer_must_sort(x, m, uidnext);
+	if (known + 1 >= uidnext && !w.must_sort)
 		return OK;
 	w.messages = known + 1 >= uidnext ? 0 : uidnext - 1 - known;
 	indexer_wait(x, &w);

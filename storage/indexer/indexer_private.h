@@ -29,6 +29,7 @@ struct waiting {
 	uint64_t first_ms; /* boot time: since when the first of them waits */
 	uint64_t due_ms;   /* boot time: when its turn comes; 0: now */
 	uint64_t number;   /* orders those with the same due_ms */
+	bool must_sort;    /* it lacks sort keys, even of older mails */
 	bool needs_store;  /* its next body is cold */
 };
 
@@ -181,6 +182,8 @@ bool indexer_merge_next(struct indexer *x);
 /* The chunks that a mailbox lacks, whatever its UIDVALIDITY is; are there any? */
 int indexer_sort(struct indexer *x, struct indexed_mailbox m);
 bool indexer_must_sort(const struct indexer *x, struct indexed_mailbox m, uint32_t uidnext);
+/* Returns whether the new UIDs (known, last] justify a look at the chunks, which are large. */
+bool indexer_may_have_to_sort(uint32_t known, uint32_t last);
 
 /* Partitions whose rows are others than the last time. False: there was none, or too much waits. */
 bool indexer_look(struct indexer *x);

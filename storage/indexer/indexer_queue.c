@@ -73,6 +73,7 @@ void indexer_wait(struct indexer *x, const struct waiting *news)
 		g_hash_table_add(x->waiting, w);
 	} else {
 		w->messages += news->messages;
+		w->must_sort |= news->must_sort;
 	}
 	if (w->due_ms > now)
 		set_turn(x, w, MAX(news->due_ms, now));
@@ -84,7 +85,8 @@ static void take_note(struct indexer *x, const struct note *n)
 	struct waiting news = { .key = { n->partition, n->news.mailbox },
 				.account = n->news.account,
 				.messages = n->news.added,
-				.first_ms = n->boot_ms };
+				.first_ms = n->boot_ms,
+				.must_sort = n->news.is_replaced };
 
 	if (n->news.is_replaced)
 		indexer_sweep_later(x, n->partition, SWEEP_MAILBOXES);

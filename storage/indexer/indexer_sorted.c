@@ -6,7 +6,7 @@
 #include "storage/mailbox/sort_chunk.h"
 #include "storage/read/sort_slice.h"
 
-enum { CHUNK_MESSAGES = 1024 };
+enum { CHUNK_MESSAGES = 1024, LOOKS_PER_CHUNK = 16 };
 
 static uint32_t chunk_messages(void)
 {
@@ -17,6 +17,13 @@ bool indexer_must_sort(const struct indexer *x, struct indexed_mailbox m, uint32
 {
 	return uidnext > chunk_messages() &&
 	       uidnext - 1 - text_index_sorted_known(x->o.index, m) >= chunk_messages();
+}
+
+bool indexer_may_have_to_sort(uint32_t known, uint32_t last)
+{
+	uint32_t step = MAX(chunk_messages() / LOOKS_PER_CHUNK, 1);
+
+	return last >= chunk_messages() && known / step != last / step;
 }
 
 struct taken {

@@ -117,7 +117,8 @@ bool indexer_sweep_step(struct indexer *x)
 	struct sweep *s = &x->sweep;
 
 	if (s->accounts->len > 0) {
-		visit_account(x, g_array_index(s->accounts, struct mailbox_key, s->accounts->len - 1));
+		visit_account(x,
+			      g_array_index(s->accounts, struct mailbox_key, s->accounts->len - 1));
 		g_array_set_size(s->accounts, s->accounts->len - 1);
 		return true;
 	}

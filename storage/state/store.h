@@ -195,6 +195,9 @@ int store_numbers(struct store_snapshot *s, partition_id p, account_id a, mailbo
 int store_messages_from(struct store_snapshot *s, partition_id p, mailbox_id m, msg_uid from,
 			int (*fn)(void *data, msg_uid uid, const struct message_info *info),
 			void *data);
+/* Looks up one message. A walk reads a block of every level instead, even for a recent one. */
+int store_message_at(struct store_snapshot *s, partition_id p, mailbox_id m, msg_uid uid,
+		     struct message_info *ret);
 
 /* Names of a mailbox's keyword slots, ascending. */
 int store_keywords(struct store_snapshot *s, partition_id p, mailbox_id m,

@@ -116,6 +116,15 @@ int store_messages_from(struct store_snapshot *s, partition_id p, mailbox_id m, 
 	return store_walk_run(&r, TABLE_MESSAGE, message_row, &w);
 }
 
+int store_message_at(struct store_snapshot *s, partition_id p, mailbox_id m, msg_uid uid,
+		     struct message_info *ret)
+{
+	struct key k;
+	int rc = store_lookup(s, TABLE_MESSAGE, key_message(&k, store_pgen(s->store, p), m, uid));
+
+	return rc < 0 ? rc : message_info_decode(buf_span(&s->value), ret);
+}
+
 struct flags_walk {
 	int (*fn)(void *data, const struct flags_row *row);
 	void *data;
