@@ -1,7 +1,11 @@
 """The model of tests/measure/capacity."""
 import runpy
+import subprocess
+import sys
 
 import pytest
+from lib.waiting import wait_until
+from tidemark.bench.meter import LOOPS, awake_seconds
 from tidemark.bench.tool import ROOT
 
 
@@ -11,24 +15,58 @@ def capacity(monkeypatch):
     return runpy.run_path(ROOT + "/tests/measure/capacity")
 
 
-@pytest.mark.parametrize("sweeper_us, rate", [(2e6, (50, "compression")), (1e6, (62.5, "disk"))])
-def test_large_messages_are_compressed_and_written_again(capacity, sweeper_us, rate):
-    lines = [{"run": "cost", "load": "large:7:1", "nodes": 3, "loops": 8, "clients": 7,
-              "runs": [{"cpu_us": 40_000, "threads": {"bulk-sweeper": {"cpu_us": 1000}}}]}]
-    costs = capacity["Costs"](capacity["OPERATIONS"][2], lines)
-    with pytest.raises(SystemExit, match="bench space"):
-        costs.rate(3)
-    lines += [{"run": "zstd", "large_bytes": 1e9, "compressed_bytes": 6e8},
-              {"run": "space", "store_us": {"bulk-sweeper": sweeper_us}}]
-    assert costs.rate(3) == pytest.approx(rate) and costs.cpu_us(3) == 39_000 + 0.03 * sweeper_us
+def results(capacity, **changes):
+    """The last line is that of deliveries on seven nodes."""
+    lines = [{"run": "cost", "load": operation.load(nodes), "nodes": nodes, "loops": 1,
+              "partitions": 32,
+              "runs": [{"cpu_us": us, "operations": 14_000 * nodes, "loops_busy": 0.9,
+                        "generator_busy": 0.2, "frames": 0.14, "syncs": 0.02,
+                        "busiest": {"share": 0.85},
+                        "threads": {"rocksdb:high": {"cpu_us": 5}}} for _ in range(3)]}
+             for operation in capacity["OPERATIONS"] for nodes, us in [(1, 25), (3, 32), (7, 40)]]
+    lines[-1]["runs"][1].update(changes)
+    return lines
 
 
-def test_the_first_resource_that_saturates_limits_the_rate(capacity):
-    costs = capacity["Costs"](capacity["OPERATIONS"][0], [
-        {"run": "cost", "load": "own:1000/node:5", "nodes": nodes, "loops": 8,
-         "clients": 1000 * nodes, "runs": [{"cpu_us": us, "busiest": {"share": share}}]}
-        for nodes, us, share in [(1, 20, 0.25), (3, 60, 0.1), (7, 80, 0.1)]])
-    assert [costs.rate(n) for n in (1, 7)] == [(200_000, "one thread"), (700_000, "CPU")]
-    assert "| CPU time on 1/3/7 machines | 20/60/80 µs |" in capacity["table"]([costs])
+def test_the_rate_follows_from_all_cores_unless_the_disk_limits_it(capacity):
+    rows = capacity["table"](results(capacity)).splitlines()
+    assert rows[2] == "| Flag updates | 1 | 320,000 (CPU) | 25 | 0.14 | 0.020 |"
+    assert "| 7 | 1,400,000 (CPU) |" in rows[4] and "| 7 | 460,000 (disk) |" in rows[7]
+
+
+@pytest.mark.parametrize("changes, why", [
+    ({"loops_busy": 0.4}, "not saturated"), ({"generator_busy": 0.9}, "not saturated"),
+    ({"operations": 7000}, "too short"), ({"threads": {}}, "too short"),
+    ({"cpu_us": -1}, "distorted")])
+def test_one_faulty_run_prevents_the_publication(capacity, changes, why):
+    with pytest.raises(SystemExit, match="on 7 nodes is not published: .*" + why):
+        capacity["table"](results(capacity, **changes))
+
+
+def test_results_of_another_method_are_refused(capacity):
     with pytest.raises(SystemExit, match="must come from"):
-        costs.rate(20)
+        capacity["table"]([line | {"loops": 8} for line in results(capacity)])
+
+
+def test_only_a_loop_with_work_counts_as_awake():
+    """The first one computes, on a core that it may have to share. The others sleep."""
+    code = """if True:
+        import ctypes, threading, time
+        def run(name):
+            ctypes.CDLL(None).prctl(15, name)  # PR_SET_NAME
+            if name != b"loop-0":
+                time.sleep(600)
+            print(flush=True)
+            while True:
+                pass
+        for name in b"loop-1", b"loop-900", b"loop-0":
+            threading.Thread(target=run, args=(name,)).start()"""
+    with subprocess.Popen([sys.executable, "-c", code], stdout=subprocess.PIPE) as process:
+        try:
+            process.stdout.readline()
+            wait_until(lambda: len(awake_seconds(process.pid, LOOPS)) == 2)
+            before = sorted(awake_seconds(process.pid, LOOPS))
+            wait_until(lambda: max(awake_seconds(process.pid, LOOPS)) > before[1] + 0.5)
+            assert min(awake_seconds(process.pid, LOOPS)) < before[1] + 0.25
+        finally:
+            process.kill()

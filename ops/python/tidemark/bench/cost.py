@@ -4,13 +4,16 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import math
 import os
 import re
 import shutil
 import tempfile
+import time
 from typing import Callable, Iterator, Sequence
 
 from tidemark import programs
+from tidemark.cluster.up import PARTITIONS_MAX
 from tidemark.cores import allowed_cores
 
 from .cost_report import Json, report
@@ -24,6 +27,8 @@ LOADS = "own,own:288,shared,claims,rest,append,large"
 NODES_MAX, LOOPS_MAX = 100, 64
 IDLE_MAX_SECONDS = 10
 INDEX_IDLE_MIN_SECONDS = 4  # a run that waits for the index is mostly idle
+NICE_MIN, NICE_MAX, WEIGHT_PER_NICE = 2, 19, 1.25
+AUTOGROUP_SECONDS = 0.1  # between two changes by an unprivileged user
 ROLES_MIN_NODES = 3  # a leader, a front end and a node that only follows
 
 
@@ -109,8 +114,29 @@ def running(systems: Sequence[LocalSystem], parent: str) -> Iterator[Json]:
         shutil.rmtree(data, ignore_errors=True)
 
 
+def confine_to_one_core(systems: Sequence[System]) -> None:
+    """The load generators get the other cores. If the machine has other work, all nodes of a system
+    together still get less CPU time than its generator. New threads inherit these settings."""
+    *others, core = sorted(os.sched_getaffinity(0))
+    os.sched_setaffinity(0, others or [core])
+    for system in systems:
+        lower = NICE_MIN + math.ceil(math.log(len(system.nodes), WEIGHT_PER_NICE))
+        for node in system.nodes:
+            for tid in map(int, os.listdir("/proc/%d/task" % node["pid"])):
+                with contextlib.suppress(ProcessLookupError):  # the thread has just ended
+                    os.sched_setaffinity(tid, {core})
+                    os.setpriority(os.PRIO_PROCESS, tid,
+                                   os.getpriority(os.PRIO_PROCESS, tid) + lower)
+            # Linux may share the cores among sessions first, and each node has its own.
+            with contextlib.suppress(OSError), open("/proc/%d/autogroup" % node["pid"], "w") as f:
+                time.sleep(AUTOGROUP_SECONDS)
+                f.write(str(min(lower, NICE_MAX)))
+
+
 def main(o: argparse.Namespace) -> int:
     check_common_options(o)
+    if not 0 < o.partitions <= PARTITIONS_MAX:
+        raise Failed("--partitions must be above 0 and at most %d" % PARTITIONS_MAX)
     loads = parse_loads(o.loads or LOADS)
     shapes = [parse_shape(text) for text in dict.fromkeys(o.nodes.split(","))]
     check_roles(o, [nodes for nodes, _ in shapes])
@@ -121,10 +147,14 @@ def main(o: argparse.Namespace) -> int:
     for nodes, loops in shapes * copies:
         for name, program in builds.items():
             systems.append(TrialSystem(name, program, nodes, loops, port, o.index))
+            systems[-1].server.partitions = o.partitions
             port += 10 * (nodes + 1)
     measured = systems[:len(systems) // copies]
     for system, control in zip(measured, systems[len(measured):]):
         system.control = control
     with running(systems, o.data) as hardware:
-        publish([hardware, *measure_all(measured, loads, o)], o.out, "cost.jsonl")
+        if o.one_core:
+            confine_to_one_core(systems)
+        lines = [line | {"partitions": o.partitions} for line in measure_all(measured, loads, o)]
+        publish([hardware, *lines], o.out, "cost.jsonl")
     return 0

@@ -64,17 +64,23 @@ def busiest(line: Json) -> str:
                            statistics.mode(run["busiest"]["thread"] for run in line["runs"]))
 
 
+def percent(line: Json, key: str) -> str:
+    return "%.0f %%" % (100 * median(line, key)) if key in line["runs"][0] else ""
+
+
 def totals_table(lines: list[Json]) -> str:
     def row(line: Json) -> list[str]:
         cpu, *others = (number(median(line, key)) for key in columns_of(lines))
         return [*names(line), cpu, ratio(line, lines, "shape", "cpu_us"),
                 ratio(line, lines, "build", "cpu_us"), *others,
                 busiest(line) if has_threads(lines) else "",
+                percent(line, "loops_busy"), percent(line, "generator_busy"),
                 number(median(line, "per_second")), number(median(line, "p50_us")),
-                "%.0f %%" % (100 * median(line, "resumed")) if "resumed" in line["runs"][0] else ""]
+                percent(line, "resumed")]
     cpu, *others = columns_of(lines).values()
     return table(["load", "nodes", "build", cpu, "÷ first build", "÷ first nodes", *others,
-                  "busiest thread", "per second", "p50 µs", "resumed"], map(row, lines))
+                  "busiest thread", "loops busy", "generator busy", "per second", "p50 µs",
+                  "resumed"], map(row, lines))
 
 
 def roles_table(lines: list[Json]) -> str:

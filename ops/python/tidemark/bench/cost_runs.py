@@ -10,6 +10,7 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import math
+import os
 import re
 import statistics
 import threading
@@ -18,7 +19,7 @@ from dataclasses import dataclass
 from typing import Any, Callable, Iterator, TypeVar
 
 from .loads import Generator, Load
-from .meter import TOTALS, Amounts, Reading
+from .meter import LOOPS, TOTALS, Amounts, Reading, awake_seconds
 from .systems import Replicas, System
 from .tool import Failed, say
 
@@ -183,6 +184,9 @@ class Trial:
                   "p50_us": statistics.median(s["p50_us"] for s in slices),
                   **{key: sum(node[key] for node in nodes) for key in TOTALS},
                   "threads": by_thread(nodes), "busiest": busiest_thread(nodes)}
+        if observed_us := sum(s.get("observed_us", 0) for s in slices):
+            result["loops_busy"] = min(sum(s["loops_us"] for s in slices) / observed_us, 1)
+            result["generator_busy"] = sum(s["generator_us"] for s in slices) / observed_us
         if "--tickets" in self.load.options:
             result["resumed"] = sum(s["resumed"] for s in slices) / operations
         if self.by_role:
@@ -253,6 +257,24 @@ def connected(trials: list[Trial], plan: Plan) -> Iterator[list[Generator]]:
         for_all(Generator.verify, generators)
 
 
+def run_slice(system: System, generator: Generator, seconds: float, operations: int) -> Json:
+    """If the event loops are visible, adds for how much of "observed_us" they had work, per core
+    that they can use, and for how much the generator's busiest thread had work."""
+    pids = [node["pid"] for node in system.nodes if "pid" in node]
+
+    def loops() -> list[float]:
+        return [s for pid in pids for s in awake_seconds(pid, LOOPS)]
+    began, before, own = time.monotonic(), loops(), awake_seconds(generator.process.pid)
+    done = generator.run_slice(seconds, operations)
+    if after := loops():
+        cores = min(len(after), len(os.sched_getaffinity(pids[0])))
+        done["loops_us"] = 1e6 * (sum(after) - sum(before)) / cores
+        done["generator_us"] = 1e6 * max(
+            b - a for a, b in zip(own, awake_seconds(generator.process.pid)))
+        done["observed_us"] = 1e6 * (time.monotonic() - began)
+    return done
+
+
 def cores_of(used: list[Reading]) -> float:
     return sum(r.amounts["cpu_us"] / r.seconds for r in used) / 1e6
 
@@ -310,7 +332,7 @@ def measure_load(systems: list[System], load: Load, by_role: bool, plan: Plan) -
             with polling(systems):
                 for number in range(len(limits[0])):
                     for i in list(range(len(systems)))[::-1 if (run + number) % 2 else 1]:
-                        slices[i].append(generators[i].run_slice(*limits[i][number]))
+                        slices[i].append(run_slice(systems[i], generators[i], *limits[i][number]))
             after = for_all(wait_for_rows, systems)
             for trial, done, first, last in zip(trials, slices, before, after):
                 trial.runs.append(Run(done, [b.since(a) for a, b in zip(first, last)]))

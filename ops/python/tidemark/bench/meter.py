@@ -3,6 +3,7 @@ has."""
 from __future__ import annotations
 
 import contextlib
+import glob
 import os
 import re
 import time
@@ -11,6 +12,7 @@ from typing import Any, Callable
 
 from tidemark.admin import Admin
 from tidemark.figures import Figures, parse, value
+from tidemark.machine import read
 
 from .measured import read_bytes
 
@@ -24,6 +26,7 @@ COUNTERS = {
     "bytes": "tidemark_peer_sent_bytes_total",
     "rows": "tidemark_flush_rows_total",
 }
+LOOPS = r"loop-\d\d?"  # those from 900 serve no clients
 TOTALS = ("cpu_us", "switches", *COUNTERS)
 
 
@@ -72,6 +75,14 @@ def threads_of(pid: int) -> Amounts:
         amounts["cpu_us/" + thread] = cpu_ns / 1000
         amounts["switches/" + thread] = sum(map(int, re.findall(r"ctxt_switches:\s*(\d+)", text)))
     return amounts
+
+
+def awake_seconds(pid: int, names: str = ".*") -> list[float]:
+    """Returns how long each thread with such a name has run or waited for a core. For the rest of
+    the time it had no work."""
+    return [sum(map(int, read(folder + "schedstat").split()[:2])) / 1e9
+            for folder in glob.glob("/proc/%d/task/*/" % pid)
+            if re.fullmatch(names, read(folder + "comm").strip())]
 
 
 def read_node(node: dict[str, Any]) -> Reading:

@@ -84,6 +84,7 @@ class Tidemark:
         self.environment = {"TIDEMARKD": program} if program else {}
         self.nodes, self.port, self.jmap = nodes, port, jmap
         self.accounts, self.wanted = 0, accounts
+        self.partitions = 256
 
     def start(self, data):
         self.dir = os.path.join(data, self.key)
@@ -93,6 +94,7 @@ class Tidemark:
     def run(self):
         self.processes = json.loads(script("cluster", "up", "--dir", self.dir,
                                            "--nodes", self.nodes, "--base-port", self.port,
+                                           "--partitions", self.partitions,
                                            *["--jmap"] * self.jmap, **self.environment))
 
     def refresh(self):

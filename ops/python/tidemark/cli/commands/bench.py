@@ -186,15 +186,21 @@ COMMAND = Command(
      Verb("cost", "measure what one operation costs", "bench.cost:main",
           """Measures what one operation costs: CPU time, syncs, context switches, frames and
           bytes between nodes, and rows. It starts each PROGRAM (a tidemarkd of any release;
-          default: this one) as each of the clusters of --nodes, with 256 partitions and
+          default: this one) as each of the clusters of --nodes, with
           OpenSSL's default settings.
           All clusters run at the same time and get their load in
           alternating slices of 0.2 s. A run ends when the rows are written, and the cost of an
           idle cluster is subtracted. The tables on stdout show medians, and ratios to the
-          first PROGRAM and to the first cluster size. cost.jsonl in the --out directory has
-          all runs.""", (Word("[NAME=]PROGRAM", "builds", repeat=True),),
+          first PROGRAM and to the first cluster size. The event loops and the load generator count
+          as busy while they run or wait for a core. Nodes that are not saturated form smaller
+          batches, which cost more. cost.jsonl in the --out directory has all runs.""",
+          (Word("[NAME=]PROGRAM", "builds", repeat=True),),
           (Option("--nodes", "N[xLOOPS],...", """Nodes, and event loops of each (default: 3
                   nodes that share the cores).""", default="3"),
+           Option("--partitions", "P", "The partitions of each cluster (default 256).",
+                  options.integer, 256),
+           Option("--one-core", "", """Run all nodes on one core and at a lower priority, so that the
+                  load generator can saturate them."""),
            Option("--index", "", """Enable the search index. A run then ends when every node has
                   indexed its messages, which takes at least 10 s."""),
            Option("--runs", "N", "The runs of each load (default 5).", options.integer, 5),
@@ -231,11 +237,12 @@ COMMAND = Command(
      Verb("large", "show which costs grow with the size of a node", "bench.large:main",
           """Fills one node for each size, with mailboxes of 1,000 messages of 500 bytes. The
           nodes then run like a node of twenty times their size: with a twentieth of the default
-          caches, and of the open files of a new configuration with 32 GiB. Each size serves the
-          same number of accounts. TIDEMARKD selects another build.
+          caches, and of the open files and the index's cache of a new configuration with 32 GiB.
+          Each size serves the same number of accounts. TIDEMARKD selects another build.
 
           The table compares the largest size with the smallest. Bytes read (rchar) and CPU time
-          may at most double for a delivery, a FETCH, a first SELECT, an incremental backup and
+          may at most double for a delivery, the indexing of a lone message, a FETCH, a first
+          SELECT, an incremental backup and
           an idle period, as may the time of a start. For peaks of memory, it gives the growth
           per million messages. large.jsonl in the --out directory has the details. The exit code
           is 1 if the server returns a wrong result.
@@ -246,8 +253,8 @@ COMMAND = Command(
           (Option("--messages", "N,...", "The sizes (default: 1000000,10000000)."),
            Option("--mail", "SIZE,...", """Use this much of the mail of `space` instead, such as
                   1G,10G, in mailboxes of 128 messages."""),
-           Option("--only", "STEP,...", """Any of fill, start, clients, kill, check, backup, scrub,
-                  rebuild, snapshot, idle. The fill always runs."""),
+           Option("--only", "STEP,...", """Any of fill, start, clients, lone, kill, check, backup,
+                  scrub, rebuild, snapshot, reindex, idle. The fill always runs."""),
            Option("--idle", "S", "The idle period (default 3600).", options.real, 3600.0),
            Option("--set", "OPTION=VALUE", """An option of the measured nodes; may be repeated.
                   search.index=false also shortens the fill.""", repeat=True),
