@@ -5,6 +5,7 @@
 #include "tests/unit/storage_records.h"
 
 #include "storage/datadir/db.h"
+#include "storage/index/index_private.h"
 #include "storage/indexer/indexer_private.h"
 #include "storage/mail/decode.h"
 #include "storage/mail/mime_scan.h"
@@ -476,6 +477,80 @@ START_TEST(a_sweep_visits_only_what_has_changed)
 }
 END_TEST
 
+/* The operations whose cost grows with a store, as this thread calls them. */
+static _Thread_local unsigned walks, range_deletions;
+static struct kv_ops counted_ops[2];
+static const struct kv_ops *real_ops[2];
+
+static const struct kv_ops *ops_of(const struct kv *kv)
+{
+	return real_ops[kv->ops - counted_ops];
+}
+
+static int count_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
+			 struct kv_range range, kv_row_fn fn, void *data)
+{
+	walks++;
+	return ops_of(kv)->iterate(kv, s, f, range, fn, data);
+}
+
+static int count_last(struct kv *kv, enum kv_family f, struct kv_range range, kv_row_fn fn,
+		      void *data)
+{
+	walks++;
+	return ops_of(kv)->last(kv, f, range, fn, data);
+}
+
+static void count_range_deletion(struct kv_batch *b, enum kv_family f, struct kv_range range)
+{
+	range_deletions++;
+	ops_of(b->kv)->batch_delete_range(b, f, range);
+}
+
+static void count_operations(struct kv *kv, unsigned i)
+{
+	real_ops[i] = kv->ops;
+	counted_ops[i] = *kv->ops;
+	counted_ops[i].iterate = count_iterate;
+	counted_ops[i].last = count_last;
+	counted_ops[i].batch_delete_range = count_range_deletion;
+	kv->ops = &counted_ops[i];
+}
+
+START_TEST(a_lone_message_needs_only_lookups)
+{
+	const uint32_t first = 1030; /* above one chunk of sort keys */
+	struct fixture_dir dir = dir_make();
+	struct text_index_figures f;
+	struct node n = { 0 };
+
+	maker_init(&n.maker);
+	node_open(&n, &dir);
+	add_account(&n, 1);
+	add_mails(&n, 1, 1, first - 1);
+	n.db->indexer->hurries = true;
+	index_mailbox(&n, 1);
+	count_operations(n.db->state_kv, 0);
+	count_operations(n.db->index->kv, 1);
+	for (uint32_t uid = first; uid < first + INDEX_MERGE_SEGMENTS; uid++) {
+		add_mails(&n, 1, uid, uid);
+		walks = 0;
+		index_mailbox(&n, 1);
+		ck_assert_uint_eq(known(&n, 1), uid);
+		ck_assert_uint_eq(walks, 0);
+	}
+	ck_assert(indexer_merge_next(n.db->indexer));
+	text_index_figures(n.db->index, &f);
+	ck_assert_uint_eq(f.segments, 3);
+	ck_assert_uint_eq(range_deletions, 0);
+	n.db->state_kv->ops = real_ops[0];
+	n.db->index->kv->ops = real_ops[1];
+	node_close(&n);
+	arena_free(&n.maker.a);
+	dir_remove(&dir);
+}
+END_TEST
+
 START_TEST(a_lost_index_is_rebuilt_without_delay)
 {
 	struct fixture_dir dir = dir_make();
@@ -654,6 +729,7 @@ int main(void)
 	tcase_add_loop_test(t, a_busy_mailbox_delays_nothing_else, 0, DELAYS);
 	tcase_add_test(t, a_sweep_pauses_no_other_thread);
 	tcase_add_test(t, a_sweep_visits_only_what_has_changed);
+	tcase_add_test(t, a_lone_message_needs_only_lookups);
 	tcase_add_test(t, a_lost_index_is_rebuilt_without_delay);
 	tcase_add_test(t, a_partition_that_leaves_and_returns_loses_no_word);
 	tcase_add_test(t, a_merge_takes_no_replaced_row_for_a_deleted_message);
