@@ -339,8 +339,7 @@ int indexer_mailbox(struct indexer *x, struct waiting *w)
 		if (!x->hurries)
 			rc = ERR_BUSY; /* IX8 */
 	g_array_free(t.mails, TRUE);
-	if (rc == ERR_BUSY && x->hurries)
-		text_index_want(x->o.index,
-				t.mailbox); /* It keeps its priority for its next turn. */
+	if (rc == ERR_BUSY && x->hurries) /* It keeps its priority for its next turn. */
+		text_index_want(x->o.index, t.mailbox);
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }

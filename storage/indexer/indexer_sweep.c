@@ -56,14 +56,15 @@ static int assume_all_expunged(struct indexer *x, partition_id p, account_id a)
 	return OK;
 }
 
-/* After an error the reasons stay for the next sweep. */
+/* After an error, or during an import, the reasons stay for the next sweep. */
 static void visit_partition(struct indexer *x, partition_id p)
 {
 	uint8_t reasons = x->sweep.reasons[p.v];
 
 	if (reasons & SWEEP_RETRY)
 		atomic_store(&x->looked_at[p.v], 0);
-	if (indexer_forget(x, p, reasons & SWEEP_ALL ? assume_all_expunged : NULL) == OK)
+	if (indexer_forget(x, p, reasons & SWEEP_ALL ? assume_all_expunged : NULL) == OK &&
+	    !text_index_is_importing(x->o.index, p))
 		x->sweep.reasons[p.v] = 0;
 }
 

@@ -37,7 +37,7 @@ def test_the_rate_follows_from_all_cores_unless_the_disk_limits_it(capacity):
 @pytest.mark.parametrize("changes, why", [
     ({"loops_busy": 0.4}, "not saturated"), ({"generator_busy": 0.9}, "not saturated"),
     ({"operations": 7000}, "too short"), ({"threads": {}}, "too short"),
-    ({"cpu_us": -1}, "distorted")])
+    ({"cpu_us": -1}, "distorted"), ({"frames": -0.1}, "distorted")])
 def test_one_faulty_run_prevents_the_publication(capacity, changes, why):
     with pytest.raises(SystemExit, match="on 7 nodes is not published: .*" + why):
         capacity["table"](results(capacity, **changes))

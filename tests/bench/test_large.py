@@ -20,8 +20,6 @@ from tidemark.bench.space_runs import PERIODIC_THREADS
 from tidemark.bench.tool import read_results
 from tidemark.machine import read
 
-NO_INDEX = ("--set", "search.index=false")
-
 
 def test_the_mail_has_its_sizes_and_shares() -> None:
     assert {len(mail.small(n)) for n in range(10**7, 10**7 + 500)} == {500}
@@ -99,7 +97,7 @@ def test_settling_awaits_a_compaction_but_no_periodic_work(monkeypatch: pytest.M
 
 @pytest.mark.slow
 def test_a_killed_run_continues_and_measures_every_row(tmp_path: Path) -> None:
-    words = ("large", "--messages", "6000", "--idle", "1", *NO_INDEX)
+    words = ("large", "--messages", "6000", "--idle", "1")
     log = tmp_path / FOLDER / "small-6000" / "mail" / "log"
     with subprocess.Popen(command(tmp_path, *words), stderr=subprocess.DEVNULL) as run:
         wait_until(lambda: any(b"Message-ID" in f.read_bytes() for f in log.glob("*.log")), 300)

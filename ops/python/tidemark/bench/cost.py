@@ -120,7 +120,7 @@ def confine_to_one_core(systems: Sequence[System]) -> None:
     *others, core = sorted(os.sched_getaffinity(0))
     os.sched_setaffinity(0, others or [core])
     for system in systems:
-        lower = NICE_MIN + math.ceil(math.log(len(system.nodes), WEIGHT_PER_NICE))
+        lower = NICE_MIN + math.ceil(math.log(max(len(system.nodes), 2), WEIGHT_PER_NICE))
         for node in system.nodes:
             for tid in map(int, os.listdir("/proc/%d/task" % node["pid"])):
                 with contextlib.suppress(ProcessLookupError):  # the thread has just ended

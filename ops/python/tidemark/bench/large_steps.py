@@ -184,7 +184,8 @@ class Steps:
         """A copy has no index, so it builds one."""
         if not self.node.index:
             return {}
-        with self.scratch_folder(), (node := self.copy()).running({"search.index": True}) as running:
+        with self.scratch_folder(), \
+                (node := self.copy()).running({"search.index": True}) as running:
             upkeep.settle([running])
             if upkeep.metric(node.admin, "tidemark_search_index_messages") < self.fill.messages / 2:
                 raise client.Wrong("the new index lacks messages; the log is " + node.log)

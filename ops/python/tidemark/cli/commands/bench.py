@@ -199,8 +199,8 @@ COMMAND = Command(
                   nodes that share the cores).""", default="3"),
            Option("--partitions", "P", "The partitions of each cluster (default 256).",
                   options.integer, 256),
-           Option("--one-core", "", """Run all nodes on one core and at a lower priority, so that the
-                  load generator can saturate them."""),
+           Option("--one-core", "", """Run all nodes on one core and at a lower priority, so that
+                  the load generator can saturate them."""),
            Option("--index", "", """Enable the search index. A run then ends when every node has
                   indexed its messages, which takes at least 10 s."""),
            Option("--runs", "N", "The runs of each load (default 5).", options.integer, 5),
