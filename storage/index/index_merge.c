@@ -10,7 +10,9 @@
 #include <stdatomic.h>
 
 #define GONE UINT32_MAX
-enum { SAMPLES = 32 }; /* mails of a segment that stand for all */
+/* So many mails of a segment stand for all. The first ones are enough if none of them is gone. */
+enum { SAMPLES = 32, FIRST_SAMPLES = 8 };
+enum { DELETED_SINGLY_MAX_BLOCKS = 16 };
 enum { FREED_PART = 8, SMALL_STORE_BYTES = 256 << 20 };
 
 /* A segment on its way into another one: at one of its tokens. */
@@ -325,6 +327,26 @@ static int delete_bodies(struct index_merge *g)
 	return rc == ERR_NOT_FOUND ? ERR_CORRUPT : rc;
 }
 
+/* After each range deletion, RocksDB sorts all those in its memtable again. Lone messages cause
+ * many small merges, whose rows are therefore deleted one by one. */
+static void delete_source(struct index_merge *g, const struct source *s)
+{
+	struct kv_batch *b = g->out.batch;
+	struct index_key k;
+
+	if (s->head.blocks > DELETED_SINGLY_MAX_BLOCKS) {
+		index_segment_delete(b, g->owner, s->id);
+		return;
+	}
+	kv_batch_delete(b, KV_SMALL, index_key_segment(&k, INDEX_HEADS, g->owner, s->id));
+	for (uint32_t i = 0; i < s->head.blocks; i++) {
+		kv_batch_delete(b, KV_MESSAGE,
+				index_key_block(&k, INDEX_WORDS, g->owner, s->id, i));
+		kv_batch_delete(b, KV_MESSAGE,
+				index_key_block(&k, INDEX_POSTS, g->owner, s->id, i));
+	}
+}
+
 static int merge_end(struct index_merge *g)
 {
 	struct index_list l = { 0 };
@@ -346,7 +368,7 @@ static int merge_end(struct index_merge *g)
 		if (g->to.mails == 0)
 			index_segment_delete(g->out.batch, g->owner, g->to.id);
 		for (uint32_t i = 0; i < g->count; i++)
-			index_segment_delete(g->out.batch, g->owner, g->sources[i].id);
+			delete_source(g, &g->sources[i]);
 		index_list_write(g->out.batch, g->owner, &l);
 		rc = index_write(g->index, g->out.batch);
 	}
@@ -391,16 +413,20 @@ static int ask_range(struct text_index *x, struct index_owner o, uint32_t lo, ui
 	return kv_iterate(x->kv, NULL, KV_SMALL, range, ask, l);
 }
 
-/* A few that stand for all. */
+/* Each round of samples is spread over the whole segment. */
 static int is_half_gone(struct text_index *x, struct index_owner o, const struct index_segment *s,
 			const struct index_life *life)
 {
+	const uint64_t step = (s->hi - s->lo) / SAMPLES + 1, rounds = SAMPLES / FIRST_SAMPLES;
 	struct living l = { .life = life };
-	uint32_t step = (s->hi - s->lo) / SAMPLES + 1;
 	int rc = OK;
 
-	for (uint64_t n = s->lo; rc == OK && n <= s->hi; n += step)
-		rc = ask_range(x, o, (uint32_t)n, n, &l);
+	for (uint64_t round = 0; rc == OK && round < rounds; round++) {
+		if (l.asked >= FIRST_SAMPLES && l.asked == uidset_size(&l.exist))
+			break;
+		for (uint64_t n = s->lo + round * step; rc == OK && n <= s->hi; n += rounds * step)
+			rc = ask_range(x, o, (uint32_t)n, n, &l);
+	}
 	bool half = l.asked > 2 * uidset_size(&l.exist);
 
 	uidset_free(&l.exist);
