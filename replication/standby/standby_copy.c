@@ -234,7 +234,10 @@ static int use_generation(struct standby_copy *c, struct pgen new, log_seq appli
 	/* The eraser must know of both copies before it sees the switch. */
 	deletions_add_copy_at(c->db->deletions, new.partition, old_seq);
 	deletions_add_copy_at(c->db->deletions, new.partition, p->staging->first_seq);
+	deletions_announce(c->db->deletions, new.partition, p->staging->deleted_groups);
 	store_set_pgen(c->db->store, new);
+	/* Again, because a round that has begun meanwhile may have collected only the old rows. */
+	deletions_announce(c->db->deletions, new.partition, p->staging->deleted_groups);
 	p->flush = (struct flush_partition){ .p = new };
 	p->applied = applied;
 	p->rows = ROWS_INTACT;

@@ -57,6 +57,7 @@ static int apply_queued(struct staging *s)
 			rc = cut_add(cut, s->queued.at[i]);
 		if (rc == OK)
 			rc = cut_write(cut);
+		s->deleted_groups |= cut_deletions(cut)->groups;
 		entries_drop(&s->queued, length);
 	}
 	cut_free(&cut);

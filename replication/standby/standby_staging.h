@@ -20,8 +20,9 @@ struct staging {
 	bool has_last_piece;
 	uint64_t checksum; /* of the stream, once that piece has arrived */
 	struct row_place verified;
-	bool is_received;      /* and verified */
-	struct entries queued; /* not yet in its rows */
+	bool is_received;         /* and verified */
+	struct entries queued;    /* not yet in its rows */
+	group_set deleted_groups; /* of the accounts that those entries have deleted */
 };
 
 /* The caller has drawn the generation, and owns the result. */

@@ -101,6 +101,7 @@ enum feature {
 
 	FEATURE_BAD_LINKS = 12,   /* nodes report bad links, and leaders avoid their ends */
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
+	FEATURE_FILE_GROUPS = 12, /* compressed files have the bodies of one group of accounts */
 	PROTOCOL_NEWEST = 12,     /* the highest version above */
 };
 

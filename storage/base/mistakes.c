@@ -46,6 +46,7 @@ const char *const mistake_names[] = {
 	"bodies-missed-in-transit", /* a lookup overlaps with the conversion */
 	"bodies-not-indexed",       /* BI1: the places of an older release get no references */
 	"bodies-not-adopted",       /* a file is removed that an old copy of state/ needs */
+	"bodies-shared-unchecked",  /* BG1: a body is shared while it moves */
 
 	/* The packer's (tests/sim/sim_cold.c). */
 	"cold-no-read-back",         /* CP3 */

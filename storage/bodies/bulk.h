@@ -3,8 +3,8 @@
  *	DIR/00000001.bulk   a landing file: plain chunks of all partitions, as they arrive. Each
  *	                    begins at a page, with zeros before it; in the files of older versions
  *	                    nothing is between them
- *	DIR/00000002.zst    a compressed file: records of one partition (chunk_record.h). It is
- *	                    written once, by bulk_mover.h
+ *	DIR/00000002.zst    a compressed file: records of one partition (chunk_record.h) and
+ *	                    one group (bulk_groups.h). It is written once, by bulk_mover.h
  *
  * In the flow: body writer -> [landing file] -> rows in log/ -> flusher -> rows in state/
  * (kv_bulk.h) -> sweep (bulk_sweep.h) -> [compressed file].
@@ -124,11 +124,18 @@ struct compression_gate {
 	/* Locks older releases out, before the first file. Returns OK or the disk's error. */
 	int (*announce)(void *data);
 	void *data;
+	/* The same for groups (bulk_groups.h). Without them, all files are everyone's. */
+	bool (*allows_groups)(void *data);
+	int (*announce_groups)(void *data);
 };
 /* Without a gate, nothing is compressed. It stays valid until the last mover has ended. */
 void bulk_set_gate(struct bulk *b, const struct compression_gate *gate);
 /* Once it has returned true, it always does. */
 bool bulk_compresses(struct bulk *b);
+/* Returns true if files may have groups. Once it has, it always does. */
+bool bulk_has_groups(struct bulk *b);
+/* Records that an earlier process has announced groups, which then need no gate. */
+void bulk_inherit_groups(struct bulk *b);
 /* Creates an empty file. The caller closes *ret_fd, and ends or discards the file. */
 int bulk_create_compressed(struct bulk *b, uint32_t *ret_file, int *ret_fd);
 /* Records the length of the synced file, and syncs its name. */

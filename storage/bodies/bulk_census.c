@@ -4,6 +4,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
+#include "storage/bodies/bulk_groups.h"
 #include "storage/bodies/kv_bulk_private.h"
 #include "storage/kv/keys.h"
 
@@ -24,6 +25,7 @@ struct bulk_census {
 	/* A pass. */
 	enum census_scope scope;
 	GArray *summaries;  /* struct file_summary, ascending */
+	GArray *labels;     /* struct file_label, ascending */
 	GHashTable *absent; /* the files with a summary that are not listed */
 	GSequence *cursors; /* ascending by the generation of `next` */
 	bool has_stepped;
@@ -54,6 +56,7 @@ struct bulk_census *bulk_census_new(struct kv *kv)
 
 	c->k = bulk_of(kv);
 	c->summaries = g_array_new(FALSE, FALSE, sizeof(struct file_summary));
+	c->labels = g_array_new(FALSE, FALSE, sizeof(struct file_label));
 	c->absent = g_hash_table_new(NULL, NULL);
 	c->cursors = g_sequence_new(cursor_free);
 	return c;
@@ -64,6 +67,7 @@ void bulk_census_free(struct bulk_census **ret)
 	struct bulk_census *c = *ret;
 
 	g_array_unref(c->summaries);
+	g_array_unref(c->labels);
 	g_hash_table_destroy(c->absent);
 	g_sequence_free(c->cursors);
 	place_batch_free(&c->batch);
@@ -81,6 +85,7 @@ int bulk_census_begin(struct bulk_census *c, enum census_scope scope)
 	c->scope = scope;
 	c->has_stepped = c->has_counts = false;
 	g_array_set_size(c->summaries, 0);
+	g_array_set_size(c->labels, 0);
 	g_hash_table_remove_all(c->absent);
 	g_sequence_remove_range(g_sequence_get_begin_iter(c->cursors),
 				g_sequence_get_end_iter(c->cursors));
@@ -89,8 +94,10 @@ int bulk_census_begin(struct bulk_census *c, enum census_scope scope)
 	place_batch_clear(&c->batch);
 	buf_reset(&c->next);
 	buf_put_span(&c->next, bulk_ledger_places().lo);
-	int rc = bulk_index_summaries(c->k->state, c->summaries);
+	int rc = bulk_groups_labels(c->k->state, c->labels); /* first, for drop_stale_labels() */
 
+	if (rc == OK)
+		rc = bulk_index_summaries(c->k->state, c->summaries);
 	for (guint i = 0; i < c->summaries->len; i++)
 		g_hash_table_add(
 			c->absent,
@@ -105,12 +112,16 @@ static int compare_summary(const void *file, const void *summary)
 	return a < b ? -1 : a > b;
 }
 
+static const struct file_summary *find_summary(const struct bulk_census *c, uint32_t file)
+{
+	return c->summaries->len == 0 ? NULL
+				      : bsearch(&file, c->summaries->data, c->summaries->len,
+						sizeof(struct file_summary), compare_summary);
+}
+
 static struct file_summary summary_of(const struct bulk_census *c, uint32_t file)
 {
-	const struct file_summary *found =
-		c->summaries->len == 0 ? NULL
-				       : bsearch(&file, c->summaries->data, c->summaries->len,
-						 sizeof(*found), compare_summary);
+	const struct file_summary *found = find_summary(c, file);
 
 	return found != NULL ? *found : (struct file_summary){ .file = file };
 }
@@ -131,6 +142,7 @@ bool bulk_census_add(struct bulk_census *c, struct file_usage *u, bool is_select
 
 	assert(!c->has_stepped);
 	(void)g_hash_table_remove(c->absent, GUINT_TO_POINTER(s.file));
+	u->group = (uint8_t)bulk_groups_find(c->labels, s.file);
 	if (c->scope != CENSUS_SELECTED)
 		return true;
 	if (is_selected || !u->file.settled || s.counted_bytes != u->file.bytes ||
@@ -307,10 +319,26 @@ static void drop_summary(void *file, void *unused, void *store)
 	pthread_rwlock_unlock(&k->moving);
 }
 
+/* A file gets its summary with its label, and keeps it until it is removed. */
+static void drop_stale_labels(struct bulk_census *c)
+{
+	for (guint i = 0; i < c->labels->len; i++) {
+		const struct file_label *l = &g_array_index(c->labels, struct file_label, i);
+
+		if (find_summary(c, l->file) != NULL)
+			continue;
+		bulk_groups_put_label(c->batch.rows, span_of(l->generation, sizeof(l->generation)),
+				      l->file, GROUP_EVERYONE);
+		c->has_counts = true;
+	}
+}
+
 /* A store that is opened again loses its unflushed rows, but the ledger in memory stays. */
 bool bulk_census_end(struct bulk_census *c, uint32_t epoch)
 {
 	struct kv_bulk *k = c->k;
+
+	drop_stale_labels(c);
 	bool has_written = c->has_counts && kv_epoch(k->state) == epoch && write_rows(c);
 
 	g_hash_table_foreach(c->absent, drop_summary, k);

@@ -41,17 +41,23 @@ static bool may_be_merged(const struct choice_rules *rules, const struct file_us
 	       !u->is_chosen && u->live_bytes > 0 && u->file.bytes < rules->file_bytes / SHORT_PART;
 }
 
-static int by_partition_and_size(const void *a, const void *b)
+/* Only the files of one partition and group can be merged. */
+static uint32_t owner_of(const struct file_usage *u)
+{
+	return (uint32_t)u->partition << CHAR_BIT | u->group;
+}
+
+static int by_owner_and_size(const void *a, const void *b)
 {
 	const struct file_usage *x = *(struct file_usage *const *)a;
 	const struct file_usage *y = *(struct file_usage *const *)b;
 
-	if (x->partition != y->partition)
-		return x->partition < y->partition ? -1 : 1;
+	if (owner_of(x) != owner_of(y))
+		return owner_of(x) < owner_of(y) ? -1 : 1;
 	return x->live_bytes < y->live_bytes ? -1 : x->live_bytes > y->live_bytes;
 }
 
-/* Chooses as many of a partition's shortest files as possible. The result is at least MERGE_GROWTH
+/* Chooses as many of a group's shortest files as possible. The result is at least MERGE_GROWTH
  * times as long as each of them, which bounds how often a chunk is copied. */
 static void choose_merge(struct file_usage **ascending, size_t count)
 {
@@ -80,9 +86,9 @@ void bulk_choose(const struct choice_rules *rules, struct file_usage **files, si
 			shorts[short_count++] = u;
 	}
 	/* NOLINTNEXTLINE(bugprone-sizeof-expression): the elements are pointers. */
-	qsort(shorts, short_count, sizeof(shorts[0]), by_partition_and_size);
+	qsort(shorts, short_count, sizeof(shorts[0]), by_owner_and_size);
 	for (size_t first = 0, end = 0; first < short_count; first = end) {
-		while (end < short_count && shorts[end]->partition == shorts[first]->partition)
+		while (end < short_count && owner_of(shorts[end]) == owner_of(shorts[first]))
 			end++;
 		choose_merge(shorts + first, end - first);
 	}

@@ -23,6 +23,7 @@ struct file_usage {
 	struct bulk_file file;
 	uint64_t live_bytes;
 	uint16_t partition; /* of a compressed file with live bytes */
+	uint8_t group;      /* account_group.h */
 	bool is_stuck;      /* its live bytes are unreadable, or it is being emptied already */
 	bool is_chosen;     /* the result */
 };

@@ -34,6 +34,22 @@ bool bulk_compresses(struct bulk *b)
 	return atomic_load(&b->compresses);
 }
 
+bool bulk_has_groups(struct bulk *b)
+{
+	const struct compression_gate *gate = atomic_load(&b->gate);
+
+	if (!atomic_load(&b->has_groups) && gate != NULL && gate->allows_groups != NULL &&
+	    gate->allows_groups(gate->data))
+		atomic_store(&b->has_groups, true);
+	return atomic_load(&b->has_groups);
+}
+
+void bulk_inherit_groups(struct bulk *b)
+{
+	atomic_store(&b->are_groups_announced, true);
+	atomic_store(&b->has_groups, true);
+}
+
 int bulk_create_compressed(struct bulk *b, uint32_t *ret_file, int *ret_fd)
 {
 	const struct compression_gate *gate = atomic_load(&b->gate);
@@ -42,6 +58,11 @@ int bulk_create_compressed(struct bulk *b, uint32_t *ret_file, int *ret_fd)
 	assert(atomic_load(&b->compresses));
 	int rc = atomic_load(&b->is_announced) ? OK : gate->announce(gate->data);
 
+	if (rc == OK && bulk_has_groups(b) && !atomic_load(&b->are_groups_announced)) {
+		rc = gate->announce_groups(gate->data); /* BG3 */
+		if (rc == OK)
+			atomic_store(&b->are_groups_announced, true);
+	}
 	if (rc < 0)
 		return rc;
 	atomic_store(&b->is_announced, true);

@@ -27,6 +27,7 @@ struct bulk {
 	/* Set once. */
 	const struct compression_gate *_Atomic gate;
 	_Atomic bool compresses, is_announced;
+	_Atomic bool has_groups, are_groups_announced;
 
 	/* Held while the directory is listed or linked, or loses a file. It precedes `lock`. */
 	pthread_mutex_t directory_lock;

@@ -17,6 +17,7 @@
 enum {
 	PLACE_COST_BYTES = 64,
 	SCARCE_FILES = 4,
+	ERASURE_SHARE_PART = 32, /* of bulk/: about so much precedes the next compression */
 	STEPS_FIRST = 10,
 	STEPS_BETWEEN = 300, /* passes, */
 	MANY_CHUNKS = 512,   /* ... unless more were deleted */
@@ -188,7 +189,7 @@ static int begin(struct bulk_sweep *s)
 static bool has_nothing_to_erase(const struct bulk_sweep *s, const struct counted *c)
 {
 	if (bulk_is_compressed(c->use.file.number) && c->use.live_bytes > 0 &&
-	    partition_set_has(&s->spared, c->use.partition))
+	    (s->spared.of[c->use.partition] & group_bit(c->use.group)) != 0)
 		return true;
 	return c->proven + (c->is_packed ? 0 : c->gaps) >= c->use.file.bytes &&
 	       c->use.live_bytes > 0;
@@ -227,7 +228,19 @@ static void choose_files(struct bulk_sweep *s)
 	defer_compression(s, rules.is_scarce);
 }
 
-/* Other moves would delay an erasure, unless it needs the space that they free. */
+/* Other moves would delay an erasure, unless it needs the space that they free. A routine one takes
+ * turns with the compression, for which it leaves most of its files to later passes. */
+static bool must_give_way(const struct bulk_sweep *s, const struct counted *c)
+{
+	bool is_compressed = bulk_is_compressed(c->use.file.number);
+
+	if (!is_erasing(s) || atomic_load(&s->hurries))
+		return false;
+	if (awaits_erasure(s, c))
+		return s->is_routine && is_compressed && s->erasure_share == 0;
+	return !s->is_routine || is_compressed || !s->empties_landing;
+}
+
 static void judge(struct bulk_sweep *s, struct counted *c)
 {
 	const struct bulk_file *f = &c->use.file;
@@ -237,7 +250,7 @@ static void judge(struct bulk_sweep *s, struct counted *c)
 	if ((c->use.live_bytes == 0 && f->settled) || c->moves ||
 	    !(c->use.is_chosen || awaits_erasure(s, c)))
 		return;
-	if (is_erasing(s) && !awaits_erasure(s, c) && !atomic_load(&s->hurries)) {
+	if (must_give_way(s, c)) {
 		s->must_retry = true;
 		return;
 	}
@@ -245,6 +258,8 @@ static void judge(struct bulk_sweep *s, struct counted *c)
 	c->waits = !f->settled;
 	if (c->moves) {
 		s->room -= c->use.live_bytes;
+		if (bulk_is_compressed(f->number))
+			s->erasure_share -= MIN(s->erasure_share, c->use.live_bytes);
 		s->is_due = true;
 	} else if (f->settled) {
 		if (c->use.live_bytes < ROOM_RESERVE_MAX_BYTES / 2)
@@ -305,6 +320,7 @@ static int end(struct bulk_sweep *s)
 
 	s->passing = false;
 	s->room = room_for_moves(s);
+	s->erasure_share = 1 + bulk_bytes(s->k->bulk) / ERASURE_SHARE_PART;
 	atomic_store(&s->lacks_room, false);
 	choose_files(s);
 	for (size_t i = 0; i < s->count; i++) {

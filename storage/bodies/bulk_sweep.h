@@ -16,6 +16,7 @@
 #ifndef STORAGE_BODIES_BULK_SWEEP_H
 #define STORAGE_BODIES_BULK_SWEEP_H
 
+#include "storage/base/account_group.h"
 #include "storage/bodies/bulk_choice.h"
 
 struct kv;
@@ -35,10 +36,16 @@ void bulk_sweep_note_copy(struct kv *kv, uint64_t copy);
  * bulk_compresses() must be true. */
 void bulk_sweep_compress(struct kv *kv);
 
-/* The progress of an erasure. The caller sets the first two fields, and zeroes the others. */
+/* By partition: the groups whose compressed files have nothing to erase. */
+struct spared_groups {
+	group_set of[UINT16_MAX + 1];
+};
+
+/* The progress of an erasure. The caller sets the first three fields, and zeroes the others. */
 struct bulk_erasure {
-	uint32_t last_file;          /* the number of the last landing file that it covers */
-	struct partition_set spared; /* whose compressed files have nothing to erase */
+	uint32_t last_file; /* the number of the last landing file that it covers */
+	struct spared_groups spared;
+	bool is_routine; /* it lets new mail be compressed; this may change between steps */
 
 	bool is_begun;
 	uint64_t written_bytes; /* by the last step */

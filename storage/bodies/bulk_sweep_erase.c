@@ -45,6 +45,7 @@ static int take_erasure_step(struct bulk_sweep *s, struct bulk_erasure *e)
 {
 	if (!e->is_begun)
 		begin_erasure(s, e);
+	s->is_routine = e->is_routine;
 	/* Another pass would read all places again, and could not end the wait. */
 	if (!s->passing && (erasure_outlook(s) != ERR_BUSY || kv_epoch(s->k->state) != s->epoch))
 		s->is_due = true;

@@ -49,7 +49,8 @@ struct bulk_sweep {
 
 	/* The last files that the current erasure covers; 0: none. */
 	uint32_t last_erased_landing, last_erased_compressed;
-	struct partition_set spared;
+	struct spared_groups spared;
+	bool is_routine;
 
 	/* A pass. */
 	struct counted *files; /* ascending */
@@ -62,6 +63,7 @@ struct bulk_sweep {
 	bool lacks_chunks;            /* a place is lost, or outside of all files */
 	struct partition_set lacking; /* where that is so, or a chunk is unreadable */
 	uint64_t room;                /* for what is moved next */
+	uint64_t erasure_share;       /* what a routine erasure may still move in the next pass */
 
 	/* A step. */
 	unsigned seen;

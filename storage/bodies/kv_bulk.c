@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
+#include "storage/bodies/bulk_groups.h"
 #include "storage/bodies/kv_bulk_private.h"
 #include "storage/kv/kv_rocks_replaced.h"
 #include "storage/kv/kv_rocksdb.h"
@@ -380,6 +381,7 @@ static struct kv_batch *batch_new(struct kv *kv)
 static void batch_free(struct kv_batch *b)
 {
 	place_batch_free(&batch_of(b)->state);
+	kv_bulk_forget_shared(batch_of(b));
 	free(b);
 }
 
@@ -389,6 +391,7 @@ static void batch_clear(struct kv_batch *batch)
 
 	b->has_bodies = b->has_places = b->has_marks = b->has_ranges = false;
 	place_batch_clear(&b->state);
+	kv_bulk_forget_shared(b);
 }
 
 void kv_bulk_watch_puts(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
@@ -438,6 +441,8 @@ static void batch_delete(struct kv_batch *b, enum kv_family f, struct span key)
 		return;
 	batch_of(b)->has_bodies = true;
 	place_batch_delete(&batch_of(b)->state, key);
+	if (bulk_has_groups(bulk_of(b->kv)->bulk))
+		bulk_groups_forget_chunk(rows, key);
 	bulk_sweep_hint(bulk_of(b->kv)->sweep);
 }
 
@@ -450,6 +455,8 @@ static void batch_delete_range(struct kv_batch *b, enum kv_family f, struct kv_r
 		return;
 	batch_of(b)->has_bodies = batch_of(b)->has_ranges = true;
 	place_batch_delete_range(&batch_of(b)->state, r);
+	if (bulk_has_groups(bulk_of(b->kv)->bulk))
+		bulk_groups_delete_range(rows, r);
 }
 
 static int write_batch(struct kv *kv, struct kv_batch *batch, bool sync)
@@ -460,11 +467,12 @@ static int write_batch(struct kv *kv, struct kv_batch *batch, bool sync)
 	bulk_ledger_save(&k->ledger, k->state, k->bulk);
 	if (!b->has_bodies)
 		return noted(k, k->state->ops->write(k->state, b->state.rows, sync));
-	if (b->state.garbage != NULL)
+	if (b->state.garbage != NULL || b->shared != NULL)
 		pthread_rwlock_wrlock(&k->moving);
 	else
 		pthread_rwlock_rdlock(&k->moving); /* BM2 */
 	place_batch_add_garbage(&b->state);
+	kv_bulk_add_shared(b);
 	int rc = k->state->ops->write(k->state, b->state.rows, sync);
 
 	pthread_rwlock_unlock(&k->moving);

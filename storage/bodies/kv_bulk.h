@@ -13,6 +13,7 @@
 #define STORAGE_BODIES_KV_BULK_H
 
 #include "storage/bodies/bulk.h"
+#include "storage/kv/keys.h"
 #include "storage/kv/kv.h"
 
 #include <glib.h>
@@ -40,6 +41,16 @@ void kv_bulk_put_lost(struct kv_batch *b, struct span key);
 void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk);
 /* Returns false if kv_bulk_new() has ruled out lost chunks, and missing or truncated files. */
 bool kv_bulk_may_lack_chunks(struct kv *kv);
+
+/* ---- groups (bulk_groups.h); `kv` comes from kv_bulk_new() ---- */
+
+/* Records that the body with this first chunk gets a second owner, so it is everyone's (BG1). */
+void kv_bulk_put_shared(struct kv_batch *b, struct span key);
+/* Returns true if the chunk has no row, or is in a landing file that no mover has read yet. */
+bool kv_bulk_is_fresh(struct kv *kv, struct span key);
+/* Implements bulk_groups_copy() for a rebuild. Returns the error of the write. */
+int kv_bulk_copy_groups(struct kv *kv, const struct kv_snapshot *s, struct pgen p, bool with_labels,
+			struct kv *to);
 
 /* ---- after bodies were packed; `kv` comes from kv_bulk_new() ---- */
 

@@ -1,7 +1,8 @@
 /* kv_bulk_private.h: the state of kv_bulk.h, shared by its files.
  *
- *   kv_bulk.c       the operations of kv.h
- *   kv_bulk_lost.c  finds, records and repairs lost chunks
+ *   kv_bulk.c         the operations of kv.h
+ *   kv_bulk_shared.c  records that bodies are shared
+ *   kv_bulk_lost.c    finds, records and repairs lost chunks
  *
  * The sweep, the conversion and their movers use it too. */
 #ifndef STORAGE_BODIES_KV_BULK_PRIVATE_H
@@ -44,7 +45,8 @@ struct bulk_batch {
 	struct kv_batch head;
 	struct place_batch state;
 	bool has_bodies, has_places, has_marks;
-	bool has_ranges; /* of bodies that it deletes */
+	bool has_ranges;   /* of bodies that it deletes */
+	GPtrArray *shared; /* GBytes: the first key of each body that becomes shared; may be NULL */
 };
 
 static inline struct kv_bulk *bulk_of(struct kv *kv)
@@ -69,6 +71,10 @@ static inline int noted(struct kv_bulk *k, int rc)
 		k->kv.unreadable = true;
 	return rc;
 }
+
+/* Adds the rows for kv_bulk_put_shared(). The caller holds `moving` until they are written. */
+void kv_bulk_add_shared(struct bulk_batch *b);
+void kv_bulk_forget_shared(struct bulk_batch *b);
 
 /* Returns true while state/ has damage, which may hide places. */
 bool kv_bulk_is_in_doubt(struct kv_bulk *k);

@@ -279,6 +279,8 @@ static int open_files(struct db *db, const struct db_options *o, struct buf *why
 	if (rc == OK)
 		db->state_kv = o->read_only ? kv_bulk_new_read_only(db->state_kv, db->bulk)
 					    : kv_bulk_new(db->state_kv, db->bulk);
+	if (rc == OK && identity_refuses_older(o->dir, FEATURE_FILE_GROUPS))
+		bulk_inherit_groups(db->bulk);
 	return rc;
 }
 

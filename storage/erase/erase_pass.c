@@ -193,6 +193,7 @@ static int erase_bulk(struct erase_pass *p)
 
 	if (!p->bulk.is_begun)
 		erase_facts_list_spared(erase_aside_facts(p->o.aside), &p->bulk.spared);
+	p->bulk.is_routine = !p->is_urgent;
 	int rc = bulk_sweep_erase(db->state_kv, &p->bulk);
 
 	p->written_bytes = p->bulk.written_bytes;

@@ -17,7 +17,7 @@
  *   log/          All logs are truncated, the remaining entries move to new files, and all reused
  *                 files are deleted.
  *   bulk/         Each file that contains a deleted chunk is emptied and removed (bulk_sweep.h).
- *                 Compressed files are spared unless their partition has something to erase.
+ *                 Compressed files are spared unless their group is marked (erase_facts.h).
  *   aside/        Items are marked, and deleted later (erase_aside.h).
  *   copy          The pass waits until the backup that reads the copy has ended.
  *

@@ -269,7 +269,9 @@ static uint64_t share_files(struct eraser *e, const struct erase_step *step)
 {
 	bool shares = step->awaits_log && !e->is_urgent && !atomic_load(&e->is_stopping);
 
-	sweeper_note_erasure(e->sweeper, !shares);
+	sweeper_note_erasure(e->sweeper, shares         ? ERASURE_NONE
+					 : e->is_urgent ? ERASURE_URGENT
+							: ERASURE_ROUTINE);
 	return shares ? reclaimer_step(&e->reclaimer) : 0;
 }
 
@@ -280,7 +282,7 @@ static bool run_pass(struct eraser *e)
 	uint64_t began_ms = clock_boot_ms(), written_bytes = 0;
 	struct erase_step step;
 
-	sweeper_note_erasure(e->sweeper, true);
+	sweeper_note_erasure(e->sweeper, ERASURE_ROUTINE);
 	log_info("erasure pass started", LOG_I64("oldest_deletion", e->state.running));
 	do {
 		e->is_urgent =
@@ -343,6 +345,7 @@ static bool collect_pending(struct eraser *e)
 	for (unsigned i = 0; i < COLLECTIONS_MAX && (i == 0 || is_worth_collecting(e)); i++) {
 		s->running = deletion_earlier(s->running, s->pending);
 		s->pending = 0;
+		erase_facts_claim_marks(erase_aside_facts(e->aside));
 		if (!collect_rows(e, &scope))
 			return false;
 		if (i == 0)
@@ -353,8 +356,10 @@ static bool collect_pending(struct eraser *e)
 	pthread_mutex_unlock(&e->lock);
 	if (s->running == 0)
 		return true;
-	if (scope.is_late)
+	if (scope.is_late) {
 		s->pending = deletion_earlier(s->pending, scope.before);
+		erase_facts_release_uploads(erase_aside_facts(e->aside));
+	}
 	s->is_collected = true;
 	s->history_from =
 		history_seconds > 0 && s->newest_message > history_from ? history_from : 0;
@@ -374,7 +379,7 @@ static void run_round(struct eraser *e)
 		erase_pass_limit_to_bulk(e->pass);
 	if ((e->state.is_collected != 0 || checks_bulk) && !run_pass(e))
 		return;
-	sweeper_note_erasure(e->sweeper, false);
+	sweeper_note_erasure(e->sweeper, ERASURE_NONE);
 	update(e);
 	/* Saved first, so that a crash does not reopen a request that was reported as done. */
 	e->state.requests.served = e->state.requests.collected;

@@ -65,10 +65,8 @@ static void take_deletions(struct eraser *e, int64_t now)
 	struct deletion_times t = deletions_take(e->db->deletions, e->lost_account);
 
 	add_pending(e, t.oldest_account);
-	for (unsigned i = 0; t.has_unknown_partitions && i < s->partition_count; i++) {
-		erase_facts_suspect(erase_aside_facts(e->aside), (partition_id){ (uint16_t)i });
+	for (unsigned i = 0; t.has_unknown_partitions && i < s->partition_count; i++)
 		e->must_recount[i] = true;
-	}
 	if (e->settings.includes_messages && s->tracks_messages == 0) {
 		t.oldest_message = unknown_time(e, now);
 		t.newest_message = now;
@@ -87,6 +85,7 @@ static void take_deletions(struct eraser *e, int64_t now)
 static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 {
 	struct erasure_partition *known = &e->state.partitions[id.v];
+	struct erase_facts *facts = erase_aside_facts(e->aside);
 	uint32_t generation = store_pgen(e->db->store, id).generation;
 	struct store_snapshot *s = NULL;
 	struct account_counts counts = { 0 };
@@ -99,7 +98,7 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 		rc = store_applied(s, id, &applied);
 	store_snapshot_close(&s);
 	if (rc != OK) {
-		erase_facts_note_unreadable(erase_aside_facts(e->aside), id);
+		erase_facts_mark(facts, id, ALL_GROUPS);
 		return;
 	}
 	bool is_replaced = generation != known->generation;
@@ -116,9 +115,14 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 		add_pending(e, unknown_time(e, now));
 	if (is_replaced || known->in_sync_at == 0)
 		known->in_sync_at = e->db->identity.clustered && applied.seq.v > 0 ? now : 0;
-	erase_facts_count(erase_aside_facts(e->aside), id, counts.deleted, e->lost_account[id.v]);
-	if (is_replaced || is_rolled_back)
-		erase_facts_suspect(erase_aside_facts(e->aside), id);
+	/* The flusher has announced all deletions since a copy arrived, unless it was bypassed. */
+	if (is_replaced && !e->is_unchecked[id.v] && !e->must_recount[id.v])
+		erase_facts_note_new_copy(facts, id, &counts);
+	erase_facts_count(facts, id, &counts, e->lost_account[id.v]);
+	if (is_replaced)
+		erase_facts_suspect(facts, id);
+	if (is_rolled_back)
+		erase_facts_note_rollback(facts, id);
 	known->generation = generation;
 	known->deleted_accounts = (int64_t)counts.deleted;
 	e->is_unchecked[id.v] = false;
@@ -154,6 +158,8 @@ void eraser_update_pending(struct eraser *e, int64_t now)
 		if (e->is_unchecked[i] || e->lost_account[i] || e->must_recount[i] ||
 		    store_pgen(e->db->store, id).generation != s->partitions[i].generation)
 			count_deletions(e, id, now);
+		erase_facts_mark(erase_aside_facts(e->aside), id,
+				 deletions_take_groups(e->db->deletions, id)); /* after the count */
 		take_suspects(e, id, now);
 		if (atomic_exchange(&e->signals[i].was_in_sync, false))
 			s->partitions[i].in_sync_at = now;

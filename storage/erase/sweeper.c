@@ -38,7 +38,7 @@ struct sweeper {
 
 	/* Shared. */
 	_Atomic uint64_t bytes_per_second;
-	_Atomic bool is_erasing;
+	_Atomic enum sweeper_erasure erasure;
 	_Atomic uint64_t log_releases;
 
 	/* The thread's. */
@@ -64,16 +64,32 @@ static uint64_t delay_ms(void)
 
 /* ---- the format ---- */
 
-static int refuse_older_releases(void *sweeper)
+static int refuse_older_releases(const struct sweeper *s, enum feature f)
 {
-	const struct sweeper *s = sweeper;
 	struct buf why = { 0 };
-	int rc = identity_refuse_older(s->o.dir, FEATURE_COMPRESSED_BODIES, &why);
+	int rc = identity_refuse_older(s->o.dir, f, &why);
 
 	if (rc < 0 && rc != ERR_NO_SPACE)
 		log_error("cannot record the protocol version", LOG_SPAN("why", buf_span(&why)));
 	buf_free(&why);
 	return rc == OK || rc == ERR_NO_SPACE ? rc : ERR_IO;
+}
+
+static int announce_format(void *sweeper)
+{
+	return refuse_older_releases(sweeper, FEATURE_COMPRESSED_BODIES);
+}
+
+static int announce_groups(void *sweeper)
+{
+	return refuse_older_releases(sweeper, FEATURE_FILE_GROUPS);
+}
+
+static bool are_groups_known(void *sweeper)
+{
+	const struct sweeper *s = sweeper;
+
+	return protocol_has(atomic_load(s->o.protocol), FEATURE_FILE_GROUPS);
 }
 
 /* Compressed files show that the cluster was finalized, even before etcd has answered. */
@@ -268,14 +284,15 @@ static uint64_t take_steps(void *sweeper)
 	bulk_sweep_note_copy(db->state_kv, has_copy ? data_copy_count(s->o.copy) + 1 : 0);
 	if (is_tick)
 		s->next_tick_ms = now_ms + TICK_MILLISECONDS;
+	enum sweeper_erasure erasure = atomic_load(&s->erasure);
 	bool may_compress = bulk_compresses(db->bulk) && db->bulk_hold == NULL && !has_copy &&
-			    !atomic_load(&s->is_erasing);
+			    erasure != ERASURE_URGENT;
 
 	if (is_tick && may_compress)
 		tend_landing_files(s, now_ms);
 	if ((is_tick || s->is_sweeping) && (!has_copy || room_is_scarce(db->room)))
 		is_busy = s->is_sweeping = bulk_sweep_step(db->state_kv, &swept) > 0;
-	if (!may_compress)
+	if (!may_compress || erasure != ERASURE_NONE)
 		(void)bulk_convert_pause(s->conversion);
 	else if (!is_busy)
 		is_busy = convert_some(s, now_ms, &converted);
@@ -293,7 +310,8 @@ struct sweeper *sweeper_new(const struct sweeper_options *o)
 
 	s->o = *o;
 	s->had_compressed_files = t.bytes > t.landing_bytes;
-	s->gate = (struct compression_gate){ is_format_known, refuse_older_releases, s };
+	s->gate = (struct compression_gate){ is_format_known, announce_format, s, are_groups_known,
+					     announce_groups };
 	bulk_set_gate(o->db->bulk, &s->gate);
 	s->thread = periodic_new("bulk-sweeper", take_steps, s);
 	return s;
@@ -326,9 +344,9 @@ void sweeper_set_rate(struct sweeper *s, uint64_t bytes_per_second)
 	atomic_store(&s->bytes_per_second, bytes_per_second);
 }
 
-void sweeper_note_erasure(struct sweeper *s, bool is_running)
+void sweeper_note_erasure(struct sweeper *s, enum sweeper_erasure erasure)
 {
-	if (atomic_exchange(&s->is_erasing, is_running) != is_running)
+	if (atomic_exchange(&s->erasure, erasure) != erasure)
 		periodic_wake(s->thread);
 }
 

@@ -8,7 +8,8 @@
  *     enough for the rewrite of one blob file, and logs once if it therefore cannot continue.
  *   - A backup's copy has links to all files, so that a move would free nothing. All work pauses
  *     meanwhile, except for sweeps on a disk that is nearly full.
- *   - Compression and conversion also pause for an erasure, unless that waits for the log.
+ *   - The conversion also pauses for an erasure's pass, unless that waits for the log. Compression
+ *     pauses only for an urgent one.
  *
  * Thread: main, unless stated otherwise. */
 #ifndef STORAGE_ERASE_SWEEPER_H
@@ -35,9 +36,11 @@ void sweeper_stop(struct sweeper *s);
 /* After db_close(). */
 void sweeper_free(struct sweeper *s);
 
+enum sweeper_erasure { ERASURE_NONE, ERASURE_ROUTINE, ERASURE_URGENT };
+
 /* Thread: any. */
 void sweeper_set_rate(struct sweeper *s, uint64_t bytes_per_second);
-void sweeper_note_erasure(struct sweeper *s, bool is_running);
+void sweeper_note_erasure(struct sweeper *s, enum sweeper_erasure erasure);
 /* Counts how often it has asked the partitions to drop the log that they keep just in case, because
  * that log keeps landing files from being compressed. */
 uint64_t sweeper_log_releases(const struct sweeper *s);

@@ -400,6 +400,10 @@ static int rebuild_from_base(struct row_copy *c, log_seq base)
 	c->lost = 0;
 	int rc = base.v == 0 ? OK : copy_and_read_back(c, base);
 
+	/* The local labels lack the sharing between the local rows and a later base (BG1). */
+	if (rc == OK && c->snapshot != NULL && db->bulk != NULL)
+		rc = kv_bulk_copy_groups(db->state_kv, c->snapshot, c->p, base.v <= flushed.v,
+					 c->to);
 	(void)flusher_position(db->flusher, c->p.partition, &flushed);
 	if (rc == OK)
 		rc = catch_up(c->to, db->log, c->p, flushed);

@@ -268,6 +268,7 @@ struct cut *cut_new(struct kv *state)
 	arena_init_large(&c->arena);
 	arena_init_large(&c->kept);
 	c->touched = g_hash_table_new(guid_hash, guid_equal);
+	c->shared = g_array_new(FALSE, FALSE, sizeof(guid));
 	c->news = g_array_new(FALSE, FALSE, sizeof(struct cut_news));
 	cut_history_init(&c->history);
 	cut_flagging_init(&c->flagging);
@@ -284,6 +285,7 @@ void cut_free(struct cut **c)
 	arena_free(&(*c)->arena);
 	arena_free(&(*c)->kept);
 	g_hash_table_destroy((*c)->touched);
+	g_array_free((*c)->shared, TRUE);
 	g_array_free((*c)->news, TRUE);
 	entry_group_free(&(*c)->group);
 	cut_history_free(&(*c)->history);
@@ -300,6 +302,7 @@ int cut_begin(struct cut *c, struct pgen p)
 	arena_reset(&c->arena);
 	arena_reset(&c->kept);
 	g_hash_table_remove_all(c->touched);
+	g_array_set_size(c->shared, 0);
 	g_array_set_size(c->news, 0);
 	c->deletions = (struct deletion_times){ 0 };
 	c->header_bytes = 0;
@@ -401,6 +404,7 @@ int cut_write(struct cut *c)
 	cut_flagging_put(c);
 	kv_batch_clear(c->batch);
 	overlay_fill(c->rows, c->batch);
+	cut_put_shared(c);
 	CRASH_POINT("flush.before-write");
 	rc = mistake_active("torn-cut") ? write_torn(c) : kv_write(c->state, c->batch, false);
 	if (rc == OK)

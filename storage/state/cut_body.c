@@ -33,7 +33,7 @@ int cut_body_is_used(struct cut *c, guid g, bool *ret)
 		row_exists, ret);
 }
 
-static int candidate_get(struct cut *c, guid g, struct candidate_row *ret)
+int cut_stored_candidate(struct cut *c, guid g, struct candidate_row *ret)
 {
 	struct span value;
 	int rc = overlay_get(c->rows, TABLE_CANDIDATE, key_candidate(&c->key, c->p, g), &value);
@@ -50,7 +50,7 @@ static int resolve(struct cut *c, const struct touched *t)
 	int rc = used ? OK : cut_body_is_used(c, t->guid, &used);
 
 	if (rc == OK)
-		rc = candidate_get(c, t->guid, &row);
+		rc = cut_stored_candidate(c, t->guid, &row);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return rc;
 	if (used) {
@@ -113,6 +113,7 @@ int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r)
 		return ERR_CORRUPT;
 	if (r->healed)
 		return heal_chunk(c, g, r);
+	cut_note_chunk_owner(c, g, r);
 	put_chunk(c, r->shape ? TABLE_SHAPE : TABLE_BODY,
 		  key_body(&c->key, c->p, g, r->shape, r->n), data_span(r->bytes));
 	struct touched *t = cut_touch_body(c, g, r->when);
@@ -140,7 +141,7 @@ int cut_bodies_collected(struct cut *c, const Tm__BodiesCollected *r)
 
 		if (cut_guid(r->guids[i], &g) < 0)
 			return ERR_CORRUPT;
-		rc = candidate_get(c, g, &row);
+		rc = cut_stored_candidate(c, g, &row);
 		if (rc == OK) {
 			cut_delete_chunks(c, g, false, row.chunks);
 			cut_delete_chunks(c, g, true, row.shape_chunks);

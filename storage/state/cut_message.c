@@ -110,6 +110,7 @@ static int add_message(struct cut *c, const Tm__MessagesAdded *r, size_t i)
 		rc = flags_put(c, r->mailbox, uid, added_modseq(r, i), info.size);
 	if (rc < 0)
 		return rc;
+	cut_note_message_owner(c, (account_id){ r->account }, &info);
 	put_message(c, r->mailbox, uid, m->row);
 	put_bodyref(c, info.guid, r->mailbox, uid);
 	put_whole(c, info.guid, false, data_span(m->body));

@@ -3,6 +3,7 @@
  *   cut.c           begins, takes entries, writes the batch; results of ops
  *   cut_message.c   messages
  *   cut_body.c      bodies, and who still refers to them
+ *   cut_shared.c    large bodies that get a second owner
  *   cut_cold.c      bodies in packs
  *   cut_mailbox.c   mailboxes and accounts
  *   cut_own.c       what one reader has for himself
@@ -68,6 +69,7 @@ struct cut {
 	struct pgen p;
 	Tm__PartitionRow partition;
 	GHashTable *touched; /* struct touched, by guid */
+	GArray *shared;      /* guid: for kv_bulk_put_shared() */
 	GArray *news;        /* struct cut_news */
 	struct deletion_times deletions;
 	size_t header_bytes;
@@ -191,6 +193,13 @@ struct touched *cut_touch_body(struct cut *c, guid g, int64_t when);
 int cut_resolve_bodies(struct cut *c);
 /* Sets *ret to true if a message refers to the body. */
 int cut_body_is_used(struct cut *c, guid g, bool *ret);
+/* Returns the body's row of table candidate, or ERR_NOT_FOUND. It lacks what is only `touched`. */
+int cut_stored_candidate(struct cut *c, guid g, struct candidate_row *ret);
+/* These two find out whether a large body becomes shared (BG1). Call them before the change. */
+void cut_note_chunk_owner(struct cut *c, guid g, const Tm__ChunkStored *r);
+void cut_note_message_owner(struct cut *c, account_id a, const struct message_info *info);
+/* Adds what they have found to the batch. */
+void cut_put_shared(struct cut *c);
 void cut_delete_chunks(struct cut *c, guid g, bool shape, uint32_t count);
 /* Deletes the body's location and key, if it has them, and debits its pack. */
 int cut_forget_location(struct cut *c, guid g);

@@ -17,6 +17,7 @@ struct deletions {
 	struct packing_news packing;
 	bool *lost_account;
 	struct suspect_rows *suspects; /* by partition */
+	group_set *groups;             /* likewise */
 };
 
 static void merge_times(struct deletion_times *to, const struct deletion_times *t)
@@ -31,6 +32,8 @@ void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t w
 {
 	if (when <= DELETION_LAG_SECONDS) /* a clock that was never set must not produce 0 */
 		when = DELETION_LAG_SECONDS + 1;
+	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_DELETED)
+		t->groups |= group_bit(account_group((account_id){ r->account_deleted->account }));
 	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_DELETED ||
 	    (r->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED && r->directory_changed->erases))
 		t->oldest_account = deletion_earlier(t->oldest_account, when);
@@ -54,6 +57,7 @@ struct deletions *deletions_new(unsigned partitions)
 	d->partitions = partitions;
 	d->lost_account = mem_zalloc(partitions, sizeof(*d->lost_account));
 	d->suspects = mem_zalloc(partitions, sizeof(*d->suspects));
+	d->groups = mem_zalloc(partitions, sizeof(*d->groups));
 	pthread_mutex_init(&d->lock, NULL);
 	return d;
 }
@@ -65,6 +69,7 @@ void deletions_free(struct deletions **d)
 	pthread_mutex_destroy(&(*d)->lock);
 	free((*d)->lost_account);
 	free((*d)->suspects);
+	free((*d)->groups);
 	free(*d);
 	*d = NULL;
 }
@@ -74,6 +79,16 @@ static void merge_suspects(struct suspect_rows *to, int64_t since, log_seq seq)
 	if (to->since == 0 || seq.v < to->seq.v)
 		to->seq = seq;
 	to->since = deletion_earlier(to->since, since);
+}
+
+void deletions_announce(struct deletions *d, partition_id p, group_set groups)
+{
+	if (d == NULL || groups == 0)
+		return;
+	assert(p.v < d->partitions);
+	pthread_mutex_lock(&d->lock);
+	d->groups[p.v] |= groups;
+	pthread_mutex_unlock(&d->lock);
 }
 
 void deletions_add(struct deletions *d, partition_id p, log_seq after,
@@ -156,6 +171,17 @@ struct suspect_rows deletions_take_suspects(struct deletions *d, partition_id p)
 	d->suspects[p.v] = (struct suspect_rows){ 0 };
 	pthread_mutex_unlock(&d->lock);
 	return rows;
+}
+
+group_set deletions_take_groups(struct deletions *d, partition_id p)
+{
+	assert(p.v < d->partitions);
+	pthread_mutex_lock(&d->lock);
+	group_set groups = d->groups[p.v];
+
+	d->groups[p.v] = 0;
+	pthread_mutex_unlock(&d->lock);
+	return groups;
 }
 
 struct packing_news deletions_take_packing(struct deletions *d)

@@ -6,6 +6,7 @@
 #define STORAGE_STATE_DELETIONS_H
 
 #include "proto/record.pb-c.h"
+#include "storage/base/account_group.h"
 #include "storage/base/ids.h"
 #include "storage/base/limits.h"
 
@@ -32,6 +33,7 @@ struct deletion_times {
 	int64_t oldest_guest; /* the removal of a deleted guest's rows; see deletions_add() */
 	bool has_unknown_partitions; /* deletions_add_copy() */
 	struct packing_news packing;
+	group_set groups; /* of the deleted accounts; see deletions_announce() */
 };
 
 /* Returns the earlier of two times, of which 0 means none. */
@@ -55,6 +57,9 @@ struct deletions; /* opaque */
 struct deletions *deletions_new(unsigned partitions); /* never NULL */
 void deletions_free(struct deletions **d);            /* accepts NULL, leaves NULL */
 
+/* Records the groups of the accounts whose deletion is about to be written. Whoever has read its
+ * rows thus finds the groups afterward. `d` may be NULL. */
+void deletions_announce(struct deletions *d, partition_id p, group_set groups);
 /* Records deletions that were written to a partition's rows by the entries that follow `after`.
  * Those of guests become suspect rows. `d` may be NULL. */
 void deletions_add(struct deletions *d, partition_id p, log_seq after,
@@ -76,6 +81,8 @@ bool deletions_are_awaited(const struct deletions *d);
 struct deletion_times deletions_take(struct deletions *d, bool *lost_account);
 /* Returns and forgets the partition's suspect rows. */
 struct suspect_rows deletions_take_suspects(struct deletions *d, partition_id p);
+/* Returns and forgets the partition's announced groups. */
+group_set deletions_take_groups(struct deletions *d, partition_id p);
 /* Returns and forgets the news of packs. */
 struct packing_news deletions_take_packing(struct deletions *d);
 

@@ -119,8 +119,10 @@ static int cut_some(struct flusher *fl, struct cut *c, struct flush_state *s, ui
 		rc = cut_add(c, s->cutting.at[n]);
 		bytes += s->cutting.at[n++]->bytes;
 	}
-	if (rc == OK)
+	if (rc == OK) {
+		deletions_announce(fl->deletions, s->owner->p.partition, cut_deletions(c)->groups);
 		rc = cut_write(c);
+	}
 	if (rc == OK)
 		cut_done(fl, c, s, n, now_ms);
 	else

@@ -88,6 +88,8 @@ int row_stream_applied(const struct row_stream *s, struct log_pos *ret)
 
 /* ---- and back ---- */
 
+static_assert(KV_SMALL < KV_BODY, "all references to a body arrive before its chunks");
+
 static int take_row(void *data, struct span rest, struct span value)
 {
 	struct row_sink *k = data;
@@ -146,15 +148,14 @@ static int write_chunks(struct row_sink *k)
 	return OK;
 }
 
+/* The mover finds a chunk's group in rows that precede it in the stream. */
 int row_sink_write(struct row_sink *k)
 {
-	int rc = write_chunks(k);
+	int rc = k->batch != NULL ? kv_write(k->state, k->batch, false) : OK;
 
 	if (rc == OK && k->batch != NULL)
-		rc = kv_write(k->state, k->batch, false);
-	if (rc == OK && k->batch != NULL)
 		kv_batch_clear(k->batch);
-	return rc;
+	return rc < 0 ? rc : write_chunks(k);
 }
 
 int row_sink_rescue(struct row_sink *k, struct pgen from)

@@ -64,7 +64,7 @@ struct row_sink {
 int row_sink_put(struct row_sink *k, struct span bytes);
 /* Write what was put. ERR_NO_SPACE: the same call may succeed later. */
 int row_sink_write(struct row_sink *k);
-/* Commits the current file of chunks, if there is one. The stream can continue. ERR_NO_SPACE: the
+/* Commits the current files of chunks, if there are any. The stream can continue. ERR_NO_SPACE: the
  * same call may succeed later. */
 int row_sink_end_file(struct row_sink *k);
 /* Call it after the last row_sink_write(), and before the rows are read. ERR_CORRUPT: the stream

@@ -11,6 +11,7 @@
 #ifndef STORAGE_STATE_STORE_H
 #define STORAGE_STATE_STORE_H
 
+#include "storage/base/account_group.h"
 #include "storage/base/arena.h"
 #include "storage/base/buf.h"
 #include "storage/base/ids.h"
@@ -121,6 +122,7 @@ int store_find_entry(struct store_snapshot *s, partition_id p, account_id a, str
 int store_was_deleted(struct store_snapshot *s, partition_id p, account_id a, bool *ret);
 struct account_counts {
 	uint64_t existing, deleted; /* the latter since the partition was created */
+	uint64_t deleted_in[GROUPS];
 };
 int store_count_accounts(struct store_snapshot *s, partition_id p, struct account_counts *ret);
 /* Who a client is; *ret lives in `a`. ERR_NOT_FOUND. */

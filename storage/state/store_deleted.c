@@ -4,9 +4,13 @@
 
 static int count_account(void *data, struct span key, struct span value)
 {
-	(void)key;
+	uint64_t *existing = data;
+	struct key_parts parts;
+
 	(void)value;
-	++*(uint64_t *)data;
+	if (!key_get(key, &parts))
+		return ERR_CORRUPT;
+	existing[account_group(parts.account)]++;
 	return OK;
 }
 
@@ -15,15 +19,24 @@ int store_count_accounts(struct store_snapshot *s, partition_id p, struct accoun
 {
 	struct key_parts usages = { .p = store_pgen(s->store, p), .table = TABLE_USAGE };
 	Tm__PartitionRow row;
-	uint64_t existing = 0;
+	uint64_t existing[GROUPS] = { 0 };
 	int rc = store_partition(s, p, &row);
 
 	if (rc == OK)
-		rc = store_walk(s, &usages, 0, count_account, &existing);
+		rc = store_walk(s, &usages, 0, count_account, existing);
 	if (rc != OK)
 		return rc;
-	ret->existing = existing;
-	ret->deleted = row.next_account > existing ? row.next_account - 1 - existing : 0;
+	*ret = (struct account_counts){ 0 };
+	for (account_id first = { 1 }; first.v <= ACCOUNT_GROUPS; first.v++) {
+		unsigned group = account_group(first);
+		uint64_t created = row.next_account > first.v
+					   ? (row.next_account - 1 - first.v) / ACCOUNT_GROUPS + 1
+					   : 0;
+
+		ret->existing += existing[group];
+		ret->deleted_in[group] = created > existing[group] ? created - existing[group] : 0;
+	}
+	ret->deleted = row.next_account > ret->existing ? row.next_account - 1 - ret->existing : 0;
 	return OK;
 }
 

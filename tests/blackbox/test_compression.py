@@ -15,6 +15,7 @@ from lib.bitflips import (append_all, assert_consistent, bodies, files, flip_in_
                           scrub, write_to_files)
 from lib.compressed import (AS_RELEASED, CONVERTED, NEVER, SOON, await_compression, bytes_in,
                             files_by_partition, wordy_mail)
+from lib.erasure_groups import files_with
 from lib.server import Server, with_hooks
 from lib.waiting import let_time_pass, wait_until
 from tidemark.backup.node import copy_of
@@ -85,7 +86,7 @@ def test_an_erasure_rewrites_only_the_files_of_its_partition(node):
     leaver = fill(node, 0, [wordy_mail(node.rng, LARGE, markers["body"])])
     await_compression(node.admin)
     assert bytes_in(node.data, "bulk/*") < 25 * LARGE / 2
-    assert minimum_protocol(node) == "11"
+    assert minimum_protocol(node) == "12"
     before = files_by_partition(node.data)
     assert "bulk/zst" in erasure.places(erasure.find(node.data, markers))
 
@@ -112,7 +113,7 @@ def test_an_erasure_finds_the_partition_after_a_restart(node, loss, tmp_path):
     leaver = fill(node, 1, [wordy_mail(node.rng, LARGE, markers["body"])])
     restart(node, SOON)
     await_compression(node.admin)
-    [file] = [os.path.join(node.data, "bulk", f) for f in files_by_partition(node.data)[1]]
+    [file] = [os.path.join(node.data, "bulk", f) for f in files_with(node.data, markers["body"])]
     node.admin.delete(leaver)
     node.kill()
     if loss == "erasure-partitions":
@@ -167,7 +168,7 @@ def test_the_large_bodies_of_older_releases_leave_state(node, release):
     restart(node, SOON)
     node.wait_log(CONVERTED, LIMIT)
     assert bytes_in(node.data, "state/*.blob") < LARGE
-    assert files_by_partition(node.data).keys() == {0, 1} and minimum_protocol(node) == "11"
+    assert files_by_partition(node.data).keys() == {0, 1} and minimum_protocol(node) == "12"
     assert [stored(node, name) for name in names] == mails
     assert node.stop() == 0
     assert_consistent(node.data)
@@ -366,7 +367,7 @@ def test_backups_restore_a_moment_before_a_compression_and_report_damage():
         site.ops("restore", "--to", data, "--at", moment)
         other = site.started_with(data)
         try:
-            assert bodies(site.client(other)) == mails[:4] and minimum_protocol(other) == "11"
+            assert bodies(site.client(other)) == mails[:4] and minimum_protocol(other) == "12"
         finally:
             other.remove()
     finally:

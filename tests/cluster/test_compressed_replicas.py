@@ -1,13 +1,18 @@
 """The replicas compress their large bodies after `finalize`, and repair them for each other."""
+import os
 import random
 import shutil
 
 import pytest
 
 from accidents import mounted
+from lib.backups import expunge
 from lib.bitflips import append_all, files, flip_anywhere, flip_in_mail, random_mail, scrub
 from lib.compressed import (AS_RELEASED, CONVERTED, LIMIT_SECONDS, NEVER, SOON, await_compression,
                             bytes_in, wordy_mail)
+from lib.erasure import find, marker
+from lib.erasure_groups import Accounts, files_with
+from lib.lmtpc import Lmtp
 from lib.lost_bodies import erase
 from lib.server import with_hooks
 from lib.waiting import wait_until
@@ -69,6 +74,58 @@ def test_a_snapshot_goes_into_compressed_files(make_cluster):
     assert 0 < bytes_in(cluster.data(3), "bulk/*.zst") < len(mails) * LARGE / 2
     assert bytes_in(cluster.data(3), "state/*.blob") < LARGE
     assert_repaired(cluster, [(account, mails)])
+
+
+def fill_groups(cluster, count):
+    """Returns the names of new accounts, and their mail."""
+    accounts = {account.name: account for account in (cluster.account() for _ in range(count))}
+    return list(accounts), Accounts(accounts, lambda name: cluster.connect(1, accounts[name]))
+
+
+@pytest.mark.ci
+def test_the_files_of_a_snapshot_have_groups(make_cluster):
+    """The last account is in the group of the first, which is erased before the snapshot."""
+    cluster = make_cluster(2, partitions=1, env=NEVER)
+    first = cluster.account()
+    (leaver, peer), a = fill_groups(cluster, 2)
+    for _ in range(13):
+        cluster.account()
+    (mate,), b = fill_groups(cluster, 1)
+    shared = {"shared": marker()}
+    with Lmtp(cluster.host(1), cluster.port(1, "lmtp")) as lmtp:
+        lmtp.lhlo()
+        lmtp.deliver([peer, leaver], a.mail(shared["shared"]))
+    erase(cluster.admin(1), first.name)  # which truncates the logs
+    cluster.add()
+    cluster.wait_healthy()
+    data = cluster.data(3)
+    before = b.files(data, mate)
+    assert files_with(data, shared["shared"]) and a.files(data, leaver)
+    b.expunge_one(mate)
+    with a.connect(peer) as c:
+        expunge(c, "*")
+    erase(cluster.admin(1), leaver)
+    assert a.traces(data, leaver) == {} and find(data, shared) == {}
+    assert b.files(data, mate) == before
+    a.assert_intact(peer)
+
+
+@pytest.mark.slow
+def test_files_have_groups_only_after_finalize(make_cluster):
+    cluster = make_cluster(partitions=1, env={**SOON, "TIDEMARK_PROTOCOL": "11"})
+    del cluster.env["TIDEMARK_PROTOCOL"]
+    for n in cluster.ids():
+        cluster.restart(n)
+        cluster.wait_healthy()
+    for has_groups in False, True:
+        if has_groups:
+            cluster.ops("finalize")
+        names, a = fill_groups(cluster, 2)
+        await_compression_everywhere(cluster)
+        for n in cluster.ids():
+            assert set.isdisjoint(*a.files(cluster.data(n), *names)) == has_groups
+            with open(os.path.join(cluster.data(n), "node")) as f:
+                assert ("protocol 12" in f.read()) == has_groups
 
 
 @pytest.mark.slow

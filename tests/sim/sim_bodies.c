@@ -5,8 +5,9 @@
  *
  * A client puts and deletes chunks between their steps, and their steps run between the lookups of
  * a read. Writes fail, the power fails, state/ is rebuilt or replaced by an old copy, an older
- * program writes to it, and erasures run. Each read must match a model. In the end, all large
- * chunks must be compressed. */
+ * program writes to it, and erasures run. Two accounts own the chunks, and share some later. Each
+ * read must match a model, and each file's group its owners. In the end, all large chunks must be
+ * compressed. */
 #include "tests/sim/lib/sim_disk.h"
 #include "tests/sim/lib/sim_seeds.h"
 
@@ -14,6 +15,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/bodies/bulk_convert.h"
+#include "storage/bodies/bulk_groups.h"
 #include "storage/bodies/bulk_ledger.h"
 #include "storage/bodies/bulk_mover.h"
 #include "storage/bodies/bulk_sweep.h"
@@ -68,6 +70,19 @@ static struct span key_of(unsigned i, struct key *k)
 			(guid){ { (uint8_t)i } }, false, 0);
 }
 
+/* Returns account 1 or 2, each of which has one mailbox with the same id. */
+static account_id owner_of(unsigned i, bool is_second)
+{
+	return (account_id){ 1 + (i / PARTITIONS + is_second) % 2 };
+}
+
+static struct span reference_of(unsigned i, bool is_second, struct key *k)
+{
+	return key_bodyref(k, (struct pgen){ { (uint16_t)(i % PARTITIONS) }, 1 },
+			   (guid){ { (uint8_t)i } }, (mailbox_id){ owner_of(i, is_second).v },
+			   (msg_uid){ 1 });
+}
+
 static bool is_large(unsigned i)
 {
 	return i % 7 != 0;
@@ -107,7 +122,8 @@ static bool is_finalized(void *data)
 	return sim.is_finalized;
 }
 
-static const struct compression_gate gate = { is_finalized, announce, NULL };
+static const struct compression_gate gate = { is_finalized, announce, NULL, is_finalized,
+					      announce };
 
 static void convert(void)
 {
@@ -261,6 +277,50 @@ static void put_present(struct kv_batch *batch, uint64_t present)
 	kv_batch_put(batch, KV_SMALL, span_str(present_key), span_of(value, sizeof(value)));
 }
 
+static void put_reference(struct kv_batch *batch, unsigned i, bool is_second)
+{
+	const account_id a = owner_of(i, is_second);
+	struct key k;
+
+	kv_batch_put(batch, KV_SMALL,
+		     key_mailbox(&k, (struct pgen){ { (uint16_t)(i % PARTITIONS) }, 1 }, a,
+				 (mailbox_id){ a.v }),
+		     span_of("", 0));
+	kv_batch_put(batch, KV_SMALL, reference_of(i, is_second, &k), span_of("", 0));
+}
+
+static void share_chunk(unsigned i)
+{
+	struct kv_batch *batch = kv_batch_new(sim.kv);
+	struct key k;
+
+	put_reference(batch, i, true);
+	kv_bulk_put_shared(batch, key_of(i, &k));
+	(void)kv_write(sim.kv, batch, false);
+	kv_batch_free(&batch);
+}
+
+/* BG1 */
+static void check_groups(void)
+{
+	g_autoptr(GArray) labels = g_array_new(FALSE, FALSE, sizeof(struct file_label));
+	struct bulk_place place;
+	struct key k;
+
+	if (bulk_groups_labels(sim.state, labels) < 0)
+		return;
+	for (unsigned i = 0; i < CHUNKS; i++) {
+		if (kv_bulk_place(sim.kv, NULL, key_of(i, &k), &place) < 0)
+			continue;
+		unsigned group = bulk_groups_find(labels, place.file);
+
+		if (group != GROUP_EVERYONE &&
+		    (group != account_group(owner_of(i, false)) ||
+		     kv_has(sim.kv, NULL, KV_SMALL, reference_of(i, true, &k)) == 1))
+			(void)fail("a chunk is in the file of another group", i);
+	}
+}
+
 static void change_chunk(unsigned i)
 {
 	struct kv_batch *batch = kv_batch_new(sim.kv);
@@ -268,8 +328,11 @@ static void change_chunk(unsigned i)
 	uint64_t present = sim.present | UINT64_C(1) << i;
 	struct key k;
 
+	put_reference(batch, i, false);
 	if (has(sim.present, i) && sim_chance(&sim.random, 70)) {
 		present &= ~(UINT64_C(1) << i);
+		kv_batch_delete(batch, KV_SMALL, reference_of(i, false, &k));
+		kv_batch_delete(batch, KV_SMALL, reference_of(i, true, &k));
 		kv_batch_delete(batch, KV_BODY, key_of(i, &k));
 	} else if (!is_large(i) || sim_chance(&sim.random, 25)) {
 		kv_batch_put(batch, KV_BODY, key_of(i, &k), chunk);
@@ -333,7 +396,7 @@ static bool file_contains(const struct bulk_file *file, unsigned i)
 	       memmem(bytes, size, wanted.at, wanted.bytes) != NULL;
 }
 
-static void erase_first_partition(void)
+static void erase_first_account(void)
 {
 	struct bulk_erasure e = { .last_file = bulk_highest(sim.bulk) };
 	struct bulk_file *files;
@@ -342,7 +405,9 @@ static void erase_first_partition(void)
 	kv_release(sim.kv, &sim.snapshot);
 	(void)bulk_convert_pause(sim.conversion);
 	release_landing_files();
-	partition_set_add(&e.spared, 1);
+	e.is_routine = sim_chance(&sim.random, 50);
+	e.spared.of[0] = group_bit(account_group((account_id){ 2 }));
+	e.spared.of[1] = ALL_GROUPS;
 	for (unsigned i = 0; rc != 0 && i < ERASURE_STEPS && !sim_disk_is_dead(sim.disk); i++) {
 		rc = bulk_sweep_erase(sim.kv, &e);
 		if (rc == ERR_WOULD_WAIT) /* the disk was full */
@@ -353,7 +418,7 @@ static void erase_first_partition(void)
 	size_t count = bulk_files(sim.bulk, &files);
 
 	for (size_t f = 0; f < count; f++)
-		for (unsigned i = 0; i < CHUNKS; i += PARTITIONS)
+		for (unsigned i = 0; i < CHUNKS; i += 2 * PARTITIONS)
 			if (!has(sim.present, i) && file_contains(&files[f], i))
 				(void)fail("an erasure has left a chunk", i);
 	free(files);
@@ -362,6 +427,12 @@ static void erase_first_partition(void)
 static int copy_row(void *batch, struct span key, struct span value)
 {
 	kv_batch_put(batch, KV_BODY, key, value);
+	return OK;
+}
+
+static int copy_small_row(void *batch, struct span key, struct span value)
+{
+	kv_batch_put(batch, KV_SMALL, key, value);
 	return OK;
 }
 
@@ -384,8 +455,11 @@ static void rebuild(void)
 	assert(rc == OK);
 	struct kv_batch *batch = kv_batch_new(rebuilt);
 
-	put_present(batch, sim.present);
 	rc = kv_snapshot(sim.kv, &s);
+	if (rc == OK)
+		rc = kv_iterate(sim.kv, s, KV_SMALL, bulk_ledger_places(), copy_small_row, batch);
+	for (uint16_t p = 0; rc == OK && p < PARTITIONS; p++)
+		rc = kv_bulk_copy_groups(sim.kv, s, (struct pgen){ { p }, 1 }, true, rebuilt);
 	if (rc == OK)
 		rc = kv_bulk_stored(sim.kv, s, bulk_ledger_places(), copy_row, copy_place, batch);
 	if (rc == OK)
@@ -433,6 +507,7 @@ static void run_older_program(void)
 
 	for (unsigned i = (unsigned)sim_below(&sim.random, 6); i < CHUNKS; i += 6) {
 		present ^= UINT64_C(1) << i;
+		put_reference(batch, i, false);
 		kv_batch_delete(batch, KV_BODY, key_of(i, &k));
 		kv_batch_delete(batch, KV_PLACES, key_of(i, &k));
 		if (has(present, i) && !is_large(i))
@@ -467,7 +542,7 @@ static void work_with_a_fault(void)
 static void rare_event(void)
 {
 	switch (sim_below(&sim.random, 9)) {
-	case 0: erase_first_partition(); break;
+	case 0: erase_first_account(); break;
 	case 1: rebuild(); break;
 	case 2: put_back_old_state(); break;
 	case 3: sim_disk_full(sim.disk, 1 + (unsigned)sim_below(&sim.random, 3)); break;
@@ -483,7 +558,9 @@ static void act(void)
 	unsigned i = (unsigned)sim_below(&sim.random, CHUNKS);
 	uint64_t choice = sim_below(&sim.random, 100);
 
-	if (choice < 40) {
+	if (choice < 5 && has(sim.present, i)) {
+		share_chunk(i);
+	} else if (choice < 40) {
 		change_chunk(i);
 	} else if (choice < 55) {
 		sim.interrupts_lookups = true;
@@ -506,6 +583,7 @@ static void act(void)
 		crash();
 		check_all(NULL, sim.present);
 	}
+	check_groups();
 }
 
 /* ---- the end ---- */

@@ -564,7 +564,8 @@ static int find_no_space(void *data)
 
 START_TEST(a_dead_file_is_removed_although_no_move_succeeds)
 {
-	static const struct compression_gate gate = { is_open, find_no_space, NULL };
+	static const struct compression_gate gate = { .is_open = is_open,
+						      .announce = find_no_space };
 	struct node n = { .dir = dir_make() };
 
 	node_open(&n);

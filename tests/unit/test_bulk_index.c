@@ -70,7 +70,7 @@ static int announce(void *data)
 
 static void node_open(void)
 {
-	static const struct compression_gate gate = { is_open, announce, NULL };
+	static const struct compression_gate gate = { .is_open = is_open, .announce = announce };
 
 	node.bulk = bulk_make(&node.dir);
 	bulk_set_gate(node.bulk, &gate);
@@ -343,6 +343,27 @@ START_TEST(an_erasure_that_waits_for_a_reader_reads_no_places)
 }
 END_TEST
 
+/* Mail arrives after the erasure has chosen its first files. Loop 0 is an urgent erasure. */
+START_TEST(only_a_routine_erasure_takes_turns_with_the_compression)
+{
+	struct bulk_erasure e = { .is_routine = _i };
+	uint32_t first = file_of(0), last = file_of(PARTITIONS - 1);
+
+	for (unsigned i = 0; i < PARTITIONS; i++)
+		delete_chunks(node.kv, KV_BODY, i, 1);
+	ck_assert_int_eq(bulk_sweep_erase(node.kv, &e), 1);
+	deliver(PARTITIONS, 1, 0);
+	bulk_sweep_compress(node.kv);
+	while (!bulk_is_compressed(file_of(PARTITIONS)) && bulk_sweep_erase(node.kv, &e) == 1)
+		continue;
+	ck_assert_uint_ne(file_of(0), first);
+	ck_assert_int_eq(bulk_is_compressed(file_of(PARTITIONS)), e.is_routine);
+	ck_assert_int_eq(file_of(PARTITIONS - 1) == last, e.is_routine);
+	ck_assert_int_eq(erase_on(&e), OK);
+	ck_assert_uint_ne(file_of(PARTITIONS - 1), last);
+}
+END_TEST
+
 START_TEST(an_erasure_during_a_backup_takes_free_space_only_once)
 {
 	struct bulk_erasure e = { 0 };
@@ -396,6 +417,7 @@ int main(void)
 	tcase_add_test(t, a_backup_reads_the_places_of_new_missing_and_truncated_files);
 	tcase_add_test(t, the_changes_of_an_older_program_are_found);
 	tcase_add_test(t, an_erasure_that_waits_for_a_reader_reads_no_places);
+	tcase_add_loop_test(t, only_a_routine_erasure_takes_turns_with_the_compression, 0, 2);
 	tcase_add_test(t, an_erasure_during_a_backup_takes_free_space_only_once);
 	tcase_add_test(t, an_erasure_does_not_end_while_a_file_cannot_be_removed);
 	suite_add_tcase(s, t);
