@@ -1,7 +1,7 @@
 /* body_owners.h: finds the group of accounts to which a chunk belongs (account_group.h).
  *
- * A chunk's key names only its body, and the body's references name only mailboxes. The mailboxes of
- * a generation are therefore read once and cached; none ever changes its account.
+ * A chunk's key names only its body, and the body's references name only mailboxes. The mailboxes
+ * of a generation are therefore read once and cached; none ever changes its account.
  *
  * A chunk is everyone's if its body is shared (bulk_groups.h), has no reference, or has one from an
  * unknown mailbox. So are the rare large chunks of MIME structures.

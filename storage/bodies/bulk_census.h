@@ -30,8 +30,9 @@ enum census_scope {
 
 /* Begins a pass, before the files are listed. Returns OK or the error of a read. */
 int bulk_census_begin(struct bulk_census *c, enum census_scope scope);
-/* Call it for each listed file, whose group it sets. Returns true if the pass reads its places, which
- * it always does if `is_selected` or if the file may be empty. Otherwise it sets the estimates. */
+/* Call it for each listed file, whose group it sets. Returns true if the pass reads its places,
+ * which it always does if `is_selected` or if the file may be empty. Otherwise it sets the
+ * estimates in `u`. */
 bool bulk_census_add(struct bulk_census *c, struct file_usage *u, bool is_selected);
 /* Passes the next places to `fn`. Returns 0 after the last one, 1 if `fn` has stopped it or the
  * step is long enough, or an error. */

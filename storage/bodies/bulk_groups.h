@@ -3,8 +3,8 @@
  *
  *	ff (8 times) 04 GENERATION FILE   a *label*: the file's group (1). Without one, the file is
  *	                                  everyone's
- *	ff (8 times) 05 KEY               the body with this first chunk is *shared*: several accounts
- *	                                  have had it, although they may have expunged it since
+ *	ff (8 times) 05 KEY               the body with this first chunk is *shared*: several
+ *	                                  accounts have had it, even if they have expunged it since
  *
  * Invariants:
  *   BG1  if a place is in a file with a label, no account of another group refers to its body. The

@@ -84,8 +84,8 @@ static int is_at_origin(struct kv_bulk *k, struct span key, const struct chunk_o
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* BG1: the body may have got another owner since it was copied. If the chunk is deleted or replaced,
- * nothing records that any more. */
+/* BG1: the body may have got another owner since it was copied. If the chunk is deleted or
+ * replaced, nothing records that any more. */
 static int put_move(struct kv_bulk *k, struct place_batch *batch, const struct move *move)
 {
 	int rc = is_at_origin(k, key_of(move), &move->from, move->to.sum);

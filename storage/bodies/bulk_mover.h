@@ -38,8 +38,8 @@ struct bulk_mover *bulk_mover_new(struct kv *kv);
 void bulk_mover_free(struct bulk_mover **m);
 
 /* Appends a chunk to the current file of its group, and first commits that file if it is full, or
- * all files if they belong to another generation. bulk_compresses() must be true. After ERR_NO_SPACE
- * the call can be repeated; after other errors the caller has to discard the files. */
+ * all files if they belong to another generation. bulk_compresses() must be true. After
+ * ERR_NO_SPACE the call can be repeated; after other errors the caller has to discard the files. */
 int bulk_mover_add(struct bulk_mover *m, struct span key, struct span chunk,
 		   const struct chunk_origin *from);
 /* Does the same for the result of bulk_read_record(), which need not be compressed again. */

@@ -2,8 +2,8 @@
  * compressed files in bulk/ and the items in aside/ of the others.
  *
  * For bulk/, each group of a partition's accounts has a *mark*. It is set when an account of the
- * group is deleted, and whenever the group's number of deleted accounts turns out to have changed, so
- * that no crash, rebuild or restore can hide one. Any mark also sets that of GROUP_EVERYONE. A round
+ * group is deleted, and whenever the group's number of deleted accounts has changed, so that no
+ * crash, rebuild or restore can hide one. Any mark also sets that of GROUP_EVERYONE. A round
  * *claims* the marks before its collection, and its pass clears those that were not set again.
  *
  * DIR/erasure-partitions has a line for each partition, for use after a restart: the

@@ -10,7 +10,7 @@ from lib import erasure, history
 from lib.backups import expunge
 from lib.bitflips import append_all, assert_consistent, files, flip, random_mail, run_script, scrub
 from lib.compressed import LIMIT_SECONDS, NEVER, SOON, await_compression
-from lib.erasure_groups import Accounts, files_with
+from lib.erasure_groups import GROUPS, Accounts, files_with
 from lib.imapc import Lit
 from lib.lmtpc import Lmtp
 from lib.server import Server, with_hooks
@@ -42,6 +42,14 @@ def create(node, *names):
     return Accounts(names, lambda name: erasure.log_in(node, name, create=False))
 
 
+def create_mates(node, *names):
+    """Creates accounts in the groups of the first ones. A file without any live message would be
+    removed whatever its group."""
+    for i in range(len(node.admin.list()), GROUPS):
+        node.admin.add("idle%d" % i, "pw")
+    return create(node, *names)
+
+
 def erase(node, name):
     node.admin.delete(name)
     erasure.erase(node, name)
@@ -62,12 +70,9 @@ def assert_only_leaver_is_rewritten(node, a, leaver, *others):
 
 
 def test_a_deletion_during_a_pass_keeps_only_its_own_mark(node):
-    """The 17th account is in the group of the first."""
     start(node, SOON)
     first = create(node, "ann", "bob", "cid")
-    for i in range(4, 17):
-        node.admin.add("idle%d" % i, "pw")
-    mate = create(node, "mate")
+    mate = create_mates(node, "mate", "second")
     await_compression(node.admin)
     spared = first.files(node.data, "cid")
     first.expunge_one("cid")
@@ -86,7 +91,7 @@ def test_a_deletion_during_a_pass_keeps_only_its_own_mark(node):
     erasure.erase(node, "bob")
     assert first.traces(node.data, "bob") == {}
     assert mate.files(node.data, "mate") == before and first.files(node.data, "cid") == spared
-    mate.assert_intact("mate")
+    mate.assert_intact("mate", "second")
     first.assert_intact("cid")
     assert node.stop() == 0
     assert_consistent(node.data)
@@ -116,6 +121,7 @@ def share_in_all_ways(node):
     Returns the accounts and the words of those messages."""
     start(node, NEVER)
     a = create(node, "joe", "lender", "small-lender", "peer", "heir", "bystander")
+    create_mates(node, "mate")
     words = {how: erasure.marker() for how in (
         "expunged", "delivered to both", "left to the other", "copied", "copied whole")}
     with a.connect("joe") as c:
@@ -216,9 +222,7 @@ def test_the_files_of_the_last_release_are_everyones_until_they_are_rewritten(no
 def test_a_rebuild_marks_no_account_that_is_erased(node):
     start(node, SOON)
     a = create(node, "ann", "bob", "cid")
-    for i in range(4, 17):
-        node.admin.add("idle%d" % i, "pw")
-    mate = create(node, "mate")  # in the group of the first
+    mate = create_mates(node, "mate")
     await_compression(node.admin)
     erase(node, "ann")
     before = mate.files(node.data, "mate")

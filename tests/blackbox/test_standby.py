@@ -18,6 +18,7 @@ from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, f
                           flip_in_mail, random_mail, run_script, scrub, write_to_files)
 from lib.cold_commands import wait_packed
 from lib.cold_stores import S3Mock, cold_section
+from lib.erasure_groups import GROUPS
 from lib.imapc import Lit
 from lib.lmtpc import Lmtp
 from lib.managesievec import Sieve
@@ -507,6 +508,31 @@ def test_snapshots_continue_after_an_erasure_and_are_verified_in_steps(main, sta
     take_over(standby, "switch")
     assert inboxes(standby.connect) == expected and standby.stop() == 0
     assert_consistent(standby.data)
+
+
+@pytest.mark.local_bodies("needs the bodies in the snapshots")
+def test_an_account_that_is_deleted_during_its_snapshot_is_erased(make_site):
+    """The last account shares its files with the first, and keeps them in use."""
+    main = make_site(partitions=1).start()
+    names, markers = ["user%d" % i for i in range(GROUPS + 1)], {"large": erasure.marker()}
+    for name in names:
+        main.admin.add(name, PASSWORD)
+    with main.connect(names[0]) as c:
+        append_all(c, [erasure.message(markers["large"], LARGE)])
+    store(main, names[-1], *[LARGE] * 40)
+    standby = make_site(partitions=1).join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    assert standby.stop() == 0
+    standby.succeed("resync")
+    main.link.allowance = 16 * LARGE
+    standby.start()
+    wait_until(lambda: main.link.allowance <= 0 and files(standby.data, "bulk/*.zst"))
+    main.admin.delete(names[0])
+    main.link.allowance = float("inf")
+    standby.wait_log("snapshot installed")
+    path = "/erasures/%d" % main.admin.checked("POST", "/accounts/%s/erase" % names[0])["id"]
+    wait_until(lambda: main.admin.checked("GET", path)["done"], 400, step=0.2)
+    assert not erasure.find(standby.data, markers)
 
 
 def test_a_backup_leaves_the_log_to_an_absent_standby(main, standby):

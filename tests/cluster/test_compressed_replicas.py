@@ -10,8 +10,8 @@ from lib.backups import expunge
 from lib.bitflips import append_all, files, flip_anywhere, flip_in_mail, random_mail, scrub
 from lib.compressed import (AS_RELEASED, CONVERTED, LIMIT_SECONDS, NEVER, SOON, await_compression,
                             bytes_in, wordy_mail)
-from lib.erasure import find, marker
-from lib.erasure_groups import Accounts, files_with
+from lib.erasure import marker
+from lib.erasure_groups import GROUPS, Accounts, files_with
 from lib.lmtpc import Lmtp
 from lib.lost_bodies import erase
 from lib.server import with_hooks
@@ -64,7 +64,7 @@ def test_the_old_format_stays_until_finalize(make_cluster):
     assert_repaired(cluster, [(account, mails)])
 
 
-@pytest.mark.ci
+@pytest.mark.slow
 def test_a_snapshot_goes_into_compressed_files(make_cluster):
     cluster = make_cluster(2, partitions=2, env=NEVER)
     account, mails = fill(cluster, 6)
@@ -84,28 +84,29 @@ def fill_groups(cluster, count):
 
 @pytest.mark.ci
 def test_the_files_of_a_snapshot_have_groups(make_cluster):
-    """The last account is in the group of the first, which is erased before the snapshot."""
+    """The last two accounts are in the groups of the first two. The first is erased before the
+    snapshot."""
     cluster = make_cluster(2, partitions=1, env=NEVER)
     first = cluster.account()
     (leaver, peer), a = fill_groups(cluster, 2)
-    for _ in range(13):
+    for _ in range(GROUPS - 3):
         cluster.account()
-    (mate,), b = fill_groups(cluster, 1)
-    shared = {"shared": marker()}
+    (mate, _), b = fill_groups(cluster, 2)
+    shared = marker()
     with Lmtp(cluster.host(1), cluster.port(1, "lmtp")) as lmtp:
         lmtp.lhlo()
-        lmtp.deliver([peer, leaver], a.mail(shared["shared"]))
+        lmtp.deliver([peer, leaver], a.mail(shared))
     erase(cluster.admin(1), first.name)  # which truncates the logs
     cluster.add()
     cluster.wait_healthy()
     data = cluster.data(3)
     before = b.files(data, mate)
-    assert files_with(data, shared["shared"]) and a.files(data, leaver)
+    assert files_with(data, shared) and a.files(data, leaver)
     b.expunge_one(mate)
     with a.connect(peer) as c:
         expunge(c, "*")
     erase(cluster.admin(1), leaver)
-    assert a.traces(data, leaver) == {} and find(data, shared) == {}
+    assert a.traces(data, leaver) == {} and not files_with(data, shared)
     assert b.files(data, mate) == before
     a.assert_intact(peer)
 

@@ -7,6 +7,7 @@ from lib import compressed, erasure
 from lib.backups import expunge
 from lib.bitflips import append_all, bodies
 
+GROUPS = 16  # ACCOUNT_GROUPS
 LARGE, MESSAGES = 70_000, 8  # One expunge leaves too little garbage for an ordinary sweep.
 
 
