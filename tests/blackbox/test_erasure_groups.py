@@ -131,8 +131,9 @@ def share_in_all_ways(node):
     expunge_last(node, "joe")
     deliver(node, ["peer", "joe"], a.mail(words["delivered to both"]))
     for name, how, size in ("lender", "copied", 70_000), ("small-lender", "copied whole", 40_000):
+        a.mails[name].append(a.mail("", size))  # which keeps their file in use
         with a.connect(name) as c:
-            append_all(c, [a.mail(words[how], size)])
+            append_all(c, [a.mails[name][-1], a.mail(words[how], size)])
     start(node, SOON)
     await_compression(node.admin)
     wait_until(lambda: all(files_with(node.data, word) for word in words.values()),
