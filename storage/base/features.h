@@ -103,6 +103,7 @@ enum feature {
 	FEATURE_SET_ASIDE = 12,   /* the operator can set a node aside */
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
 	FEATURE_DISKS = 12,       /* nodes report their disks, and can have weights */
+	FEATURE_FILE_GROUPS = 12, /* compressed files have the bodies of one group of accounts */
 	PROTOCOL_NEWEST = 12,     /* the highest version above */
 };
 
