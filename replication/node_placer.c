@@ -90,7 +90,7 @@ static bool is_aside(void *data, node_id node)
 {
 	const struct node *n = ((struct node_placer *)data)->node;
 
-	return slow_health_status(peers_heartbeat(n->peers), node).is_aside;
+	return slow_health_status(peers_heartbeat(n->peers), node).stays_learner;
 }
 
 /* ---- disks ---- */

@@ -66,7 +66,7 @@ groups:
             repeatedly{{ else }}is set aside by the operator{{ end }}"
           condition: A node is much slower than its peers, or is set aside.
           description: >-
-            The cluster does not wait for this node, so changes are stored on one disk fewer. Check
+            Partitions that can spare this node have one in-sync replica fewer. Check
             its disk and its CPU time; `tidemark status` shows the delays. The alert ends at most 10
             minutes after the repair, or with `tidemark node set-aside --undo`.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodeslow

@@ -92,7 +92,7 @@ static bool may_win(const void *data, node_id node)
 
 static const char *handover_message(const struct heartbeat *h, node_id self)
 {
-	if (slow_health_penalty(h, self) > 0)
+	if (slow_health_avoids(h, self))
 		return "transferring leadership (this node is slow or set aside)";
 	return lane_health_penalty(h, self) > 0
 		       ? "transferring leadership (a cluster port is blocked)"
@@ -119,5 +119,5 @@ bool partition_has_learner_aside(const struct partition *p)
 	node_id learner = partition_config(p)->learner;
 
 	return learner.v != 0 && peers != NULL &&
-	       slow_health_status(peers_heartbeat(peers), learner).is_aside;
+	       slow_health_status(peers_heartbeat(peers), learner).stays_learner;
 }

@@ -15,6 +15,7 @@
 #include "replication/partition/snapshot.h"
 #include "replication/placement/place_order.h"
 #include "replication/transport/heartbeat.h"
+#include "replication/transport/link_health.h"
 #include "replication/transport/slow_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/clock.h"
@@ -95,7 +96,8 @@ static void find_leaders_facts(const struct partition *p, struct peer_facts *fac
 	for (unsigned i = 0; i < in->peer_count; i++) {
 		struct slow_status slow = slow_health_status(heartbeat_of(p), facts[i].node);
 
-		facts[i].is_aside = slow.is_aside;
+		facts[i].is_aside =
+			facts[i].node.v == c->learner.v ? slow.stays_learner : slow.is_aside;
 		facts[i].zone = slow.zone;
 		facts[i].leaves = heartbeat_peer_leaves(heartbeat_of(p), facts[i].node);
 		facts[i].boot = incarnation_of(p, facts[i].node);
@@ -114,7 +116,7 @@ static void find_starved_leader(const struct partition *p, struct peer_facts *fa
 	for (unsigned i = 0; i < count; i++)
 		facts[i].is_starved = facts[i].node.v == p->replica.config.leader.v &&
 				      slow_health_status(h, facts[i].node).state == SLOW_STARVED &&
-				      slow_health_penalty(h, p->replica.self) == 0;
+				      link_health_leader_penalty(h, p->replica.self) == 0;
 }
 
 /* Those that could be members again. */

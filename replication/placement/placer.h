@@ -30,7 +30,7 @@ struct placer_options {
 	bool (*is_impaired)(void *data, node_id node);
 	/* Returns the penalty that chooses leaders (G12). May be NULL. */
 	unsigned (*leader_penalty)(void *data, node_id node);
-	/* Returns true if the node is aside (R24). May be NULL. */
+	/* Returns true if the node, which is a learner, is aside (R24). May be NULL. */
 	bool (*is_aside)(void *data, node_id node);
 	/* Returns true if the node says that its disk is nearly full. May be NULL. */
 	bool (*is_scarce)(void *data, node_id node);

@@ -36,7 +36,7 @@ struct peer_facts {
 	bool full;         /* ... and that its disk is full, */
 	bool scarce;       /* ... or nearly, */
 	bool stuck;        /* ... or that it can't write at all */
-	bool is_starved;   /* G13: and this node is not slow; only a follower's tick has it */
+	bool is_starved;   /* G13: and this node has no penalty; only a follower's tick has it */
 	/* R24; only a leader's tick has these three. */
 	bool is_aside;
 	bool leaves;   /* it is about to stop */

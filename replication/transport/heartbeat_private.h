@@ -153,6 +153,7 @@ struct heartbeat {
 	_Atomic unsigned link_penalty;   /* as in `survey`, as is the next */
 	_Atomic bool is_outcast;
 	_Atomic enum slow_refusal slow_refusal;
+	_Atomic bool has_slow_node_aside; /* this one or a peer */
 };
 
 /* NULL: it was never in the map. Thread: any. */

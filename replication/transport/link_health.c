@@ -40,13 +40,14 @@ uint64_t link_health_absent_since_ms(const struct heartbeat *h, node_id peer)
 
 unsigned link_health_leader_penalty(const struct heartbeat *h, node_id node)
 {
-	unsigned other = lane_health_penalty(h, node) + slow_health_penalty(h, node);
+	const struct heartbeat_peer *p = heartbeat_peer_of(h, node);
+	unsigned faults = lane_health_penalty(h, node);
 
 	if (node.v == h->o.link.self.v)
-		return other + atomic_load(&h->link_penalty);
-	const struct heartbeat_peer *p = heartbeat_peer_of(h, node);
-
-	return p == NULL ? other : other + atomic_load(&p->link_penalty);
+		faults += atomic_load(&h->link_penalty);
+	else if (p != NULL)
+		faults += atomic_load(&p->link_penalty);
+	return slow_leader_penalty(faults, slow_health_avoids(h, node));
 }
 
 bool link_health_is_settled(const struct heartbeat *h, node_id peer)

@@ -15,7 +15,7 @@ enum link_state link_health_state(const struct heartbeat *h, node_id peer);
 uint64_t link_health_bad_since_ms(const struct heartbeat *h, node_id peer);
 /* Is like heartbeat_silent_since_ms(), but over a bad link it also counts what witnesses hear. */
 uint64_t link_health_absent_since_ms(const struct heartbeat *h, node_id peer);
-/* Returns the penalty that chooses leaders: the sum of those for the node's lanes, links and
+/* Returns the penalty that chooses leaders: it combines the node's lanes, links and
  * slowness. `node` may be this node. */
 unsigned link_health_leader_penalty(const struct heartbeat *h, node_id node);
 /* Returns false if the peer is starved, slow or has just started. */

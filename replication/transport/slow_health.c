@@ -50,19 +50,17 @@ struct slow_status slow_health_status(const struct heartbeat *h, node_id node)
 				      .others_ms = atomic_load(&s->others_ms),
 				      .zone = atomic_load(&s->zone) };
 
-	status.is_aside =
-		status.is_set_aside || atomic_load(&s->is_aside) || link_health_is_outcast(h, node);
+	status.is_aside = atomic_load(&s->is_aside) || link_health_is_outcast(h, node) ||
+			  (status.is_set_aside && !atomic_load(&h->has_slow_node_aside));
+	status.stays_learner = status.is_aside || status.state != SLOW_NOT;
 	return status;
 }
 
-unsigned slow_health_penalty(const struct heartbeat *h, node_id node)
+bool slow_health_avoids(const struct heartbeat *h, node_id node)
 {
 	const struct slow_shared *s = shared_of(h, node);
 
-	if (s == NULL)
-		return 0;
-	return atomic_load(&s->state) != SLOW_NOT || atomic_load(&s->is_set_aside) ? SLOW_PENALTY
-										   : 0;
+	return s != NULL && (atomic_load(&s->state) != SLOW_NOT || atomic_load(&s->is_set_aside));
 }
 
 enum slow_refusal slow_health_refusal(const struct heartbeat *h)
@@ -105,8 +103,7 @@ static unsigned survey_peers(struct heartbeat *h, uint64_t now_ms, struct slow_p
 		publish_report(&p->slow, &report, h->slow_verdict.own.delays_ms, now_ms);
 		report.is_complete = report.is_complete && !p->silent;
 		if (is_current)
-			ret[count++] = (struct slow_peer){ p->node, report,
-							   atomic_load(&p->slow.is_set_aside) };
+			ret[count++] = (struct slow_peer){ p->node, report };
 	}
 	return count;
 }
@@ -160,6 +157,11 @@ void slow_health_tick(struct heartbeat *h, uint64_t now_ms, uint64_t late_ms)
 		h->o.count_syncs(h->o.data, &s.syncs, &s.sync_us);
 	slow_verdict_tick(v, &s, peers, count);
 	publish_report(&h->slow, &v->own, v->peers_ms, now_ms);
+	bool is_any_aside = v->own.is_aside;
+
+	for (unsigned i = 0; i < count; i++)
+		is_any_aside = is_any_aside || peers[i].report.is_aside;
+	atomic_store(&h->has_slow_node_aside, is_any_aside);
 	atomic_store(&h->slow_refusal, slow_verdict_refusal(v));
 	log_verdict(v, before);
 }

@@ -18,15 +18,19 @@ void slow_health_set_lacking(struct heartbeat *h, bool lacks_partitions);
 struct slow_status {
 	enum slow_state state; /* SLOW_NOT for a peer that has not been heard for a while */
 	bool is_set_aside;     /* by the operator */
-	bool is_aside;         /* for any reason, including bad links to most peers (G12) */
-	uint64_t since_ms;     /* when this node learned of the verdict; CLOCK_BOOTTIME */
-	uint32_t delay_ms;     /* of the kind that `state` names, */
-	uint32_t others_ms;    /* and the same of the other nodes, as far as this one knows it */
-	uint64_t zone;         /* a hash of its name */
+	/* For any reason, including bad links to most peers (G12). The operator's choice gives way
+	 * to a slow node. */
+	bool is_aside;
+	/* It is aside, or slow while another node is. Promoted, it might only be lost again (R4). */
+	bool stays_learner;
+	uint64_t since_ms;  /* when this node learned of the verdict; CLOCK_BOOTTIME */
+	uint32_t delay_ms;  /* of the kind that `state` names, */
+	uint32_t others_ms; /* and the same of the other nodes, as far as this one knows it */
+	uint64_t zone;      /* a hash of its name */
 };
 struct slow_status slow_health_status(const struct heartbeat *h, node_id node);
-/* Returns what slowness or the operator's choice add to the penalty that chooses leaders. */
-unsigned slow_health_penalty(const struct heartbeat *h, node_id node);
+/* Returns true if the node is slow or set aside, and so should not lead. */
+bool slow_health_avoids(const struct heartbeat *h, node_id node);
 enum slow_refusal slow_health_refusal(const struct heartbeat *h);
 
 #endif

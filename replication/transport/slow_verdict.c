@@ -105,14 +105,14 @@ static enum slow_state current_state(const struct slow_verdict *v)
 	return is_starved ? SLOW_STARVED : SLOW_DISK;
 }
 
-/* One node is aside at a time. The operator's choice comes first, then a recent fault, then the
- * node that is aside already, and then the lower id. */
+/* One node is aside at a time. A recent fault comes first, then the node that is aside already, and
+ * then the lower id. */
 static bool has_precedence(const struct slow_peer *p, const struct slow_verdict *v, node_id self)
 {
 	bool is_recent = p->report.state > SLOW_ON_PROBATION;
 
-	if (p->is_set_aside || !p->report.is_aside)
-		return p->is_set_aside;
+	if (!p->report.is_aside)
+		return false;
 	if (is_recent != (v->own.state > SLOW_ON_PROBATION))
 		return is_recent;
 	return !v->own.is_aside || p->node.v < self.v;

@@ -21,7 +21,6 @@ enum {
 	SLOW_RECENT_MILLISECONDS = 30 * 1000, /* a first verdict lasts this long, */
 	SLOW_PROBATION_MILLISECONDS = 10 * 60 * 1000, /* and one that recurs this long */
 	SLOW_LACKING_MILLISECONDS = 30 * 1000,
-	SLOW_PENALTY = 10 * 1000, /* outweighs any number of bad links (G12) */
 };
 
 /* They are sent to peers. */
@@ -50,7 +49,6 @@ struct slow_report {
 struct slow_peer {
 	node_id node;
 	struct slow_report report;
-	bool is_set_aside; /* by the operator */
 };
 
 /* What one tick has measured. */
@@ -86,6 +84,13 @@ void slow_verdict_tick(struct slow_verdict *v, const struct slow_sample *s,
 		       const struct slow_peer *peers, unsigned count);
 /* Returns true if the node is slow or about to be found so. It must not win a leadership then. */
 bool slow_verdict_is_suspect(const struct slow_verdict *v);
+
+/* Returns the penalty that chooses leaders (G13). One fault of a link or lane outweighs slowness,
+ * because a leader at the end of a bad link leaves accounts unavailable. */
+static inline unsigned slow_leader_penalty(unsigned faults, bool is_slow)
+{
+	return 2 * faults + is_slow;
+}
 
 /* Why a node turns clients away. Neither applies unless a peer is complete, so they never apply to
  * all nodes. */

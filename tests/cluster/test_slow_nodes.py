@@ -16,7 +16,9 @@ from lib import slowness
 from lib.clusters import ROOT
 from lib.imapc import Lit
 from lib.waiting import let_time_pass, wait_until
+from node_commands import ops
 from observed import CONFIGURATIONS_MAX, DURATION, LEADERS_MAX, LIMIT, SERVED_SECONDS, Observed
+from tidemark.backup.vault import Vault
 
 DISK = "node 1 is slow: its disk takes long to sync"
 STARVED = "node 1 is slow: it is starved of CPU time"
@@ -186,18 +188,23 @@ def test_a_slow_disk_under_the_leader_of_etcd(make_cluster, seconds):
 
 
 @pytest.mark.thorough
-def test_the_operator_sets_a_node_aside(make_cluster):
+def test_the_operator_sets_a_node_aside(make_cluster, tmp_path):
     cluster = make_cluster(partitions=3)
     account = account_with_message(cluster, 1)
+    ops(cluster, 1, "backup", "--to", tmp_path / "backup")
     done = node_command(cluster, 2, "set-aside", "--node", 1)
     assert done.returncode == 0 and "warning" not in done.stderr, done
     s = cluster.wait_until(is_learner(1), what="a learner")
     assert s["healthy"] and "node 1 is set aside by the operator" in screen(cluster)
-    for words, why in ((["set-aside", "--node", 2], "another node is set aside"),
+    for words, why in ((["set-aside", "--node", 2], "node 1 is set aside"),
+                       (["set-aside", "--undo"], "node 1 is set aside"),
                        (["set-aside", "--node", 9], "there is no node 9"),
                        (["drain", "--node", 2], "node 1 is slow or set aside")):
         done = node_command(cluster, 2, *words)
         assert done.returncode != 0 and why in done.stderr, done
+
+    ops(cluster, 1, "backup", "--to", tmp_path / "backup", "--keep", "1s")
+    assert [len(share.times()) for share in Vault(str(tmp_path / "backup")).shares()] == [2]
 
     versions = [p["version"] for p in s["partitions"]]
     cluster.pause(1)
@@ -214,6 +221,32 @@ def test_the_operator_sets_a_node_aside(make_cluster):
     cluster.wait_until(lambda s: is_learner(1)(s) and s["healthy"], what="a learner again")
     assert node_command(cluster, 1, "set-aside", "--undo").returncode == 0
     cluster.wait_until(lambda s: all(len(p["followers"]) == 2 for p in s["partitions"]))
+
+
+@pytest.mark.slow
+def test_a_node_that_is_set_aside_returns_while_another_is_slow(make_cluster):
+    cluster = make_cluster(partitions=3, env=slowness.environment())
+    account = account_with_message(cluster, 3)
+    assert node_command(cluster, 2, "set-aside").returncode == 0
+    with disk(4)(cluster):
+        s = cluster.wait_until(lambda s: is_learner(1)(s) and s["why"] == [DISK], LIMIT, "aside")
+        assert store_seconds(cluster, account, 3) < 0.25
+        let_time_pass(20, "the slow node would be promoted and removed again")
+        assert [p["version"] for p in cluster.status()["partitions"]] == \
+            [p["version"] for p in s["partitions"]]
+    cluster.wait_until(is_learner(2), LIMIT, "set aside again")
+
+
+@pytest.mark.slow
+def test_a_node_that_is_set_aside_leads_around_a_bad_link():
+    with cut_cluster(partitions=6) as cluster:
+        cluster.admin(3).checked("POST", "/cluster/nodes/3", {"state": "aside"})
+        cluster.wait_until(is_learner(3), what="aside")
+        with Observed(cluster) as observed:
+            cluster.net.cut(["node1"], ["node2"])
+            cluster.wait_until(lambda s: all(p["leader"] == 3 for p in s["partitions"]),
+                               SERVED_SECONDS, "led by node 3")
+            observed.wait_served(SERVED_SECONDS)
 
 
 @pytest.mark.slow

@@ -39,7 +39,7 @@ static int announce(void *data)
 
 static void set_up(void)
 {
-	static const struct compression_gate gate = { is_open, announce, NULL };
+	static const struct compression_gate gate = { .is_open = is_open, .announce = announce };
 
 	node.dir = dir_make();
 	node.bulk = bulk_make(&node.dir);

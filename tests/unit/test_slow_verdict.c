@@ -156,7 +156,7 @@ END_TEST
 static const struct {
 	unsigned peer;
 	enum slow_state state;
-	bool is_first, is_set_aside;
+	bool is_first;
 	bool steps_aside;
 } rivals[] = {
 	{ .peer = 2, .state = SLOW_DISK, .is_first = true },
@@ -165,7 +165,6 @@ static const struct {
 	  .steps_aside = true }, /* both at once, and its id is higher */
 	{ .peer = 0, .state = SLOW_DISK },
 	{ .peer = 0, .state = SLOW_ON_PROBATION, .is_first = true, .steps_aside = true },
-	{ .peer = 2, .is_set_aside = true },
 };
 
 START_TEST(one_node_is_aside_at_a_time)
@@ -177,7 +176,6 @@ START_TEST(one_node_is_aside_at_a_time)
 		slow_down(&s);
 	rival->report.state = rivals[_i].state;
 	rival->report.is_aside = rivals[_i].state != SLOW_NOT;
-	rival->is_set_aside = rivals[_i].is_set_aside;
 	slow_down(&s);
 	ck_assert_int_eq(s.v.own.is_aside, rivals[_i].steps_aside);
 }

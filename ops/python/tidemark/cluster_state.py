@@ -405,7 +405,8 @@ class Cluster:
             (len(set(zones[1:])) > 1 or len(set(zones)) == 1)
 
     def stepped_aside(self, node: int) -> Iterator[Reason]:
-        for p in self.partitions:
+        """A bad link or a slow node may keep the node in service."""
+        for p in [] if self.bad_links or self.slow.keys() - {node} else self.partitions:
             if p["leader"] == node and p["followers"]:
                 yield "not handed over yet", p, "still led by node %d" % node
             elif node in p["followers"] and self.can_spare(p, node):
@@ -414,14 +415,16 @@ class Cluster:
 
     def not_awaited(self, node: int) -> Iterator[Reason]:
         if count := sum(node in self.holders(p) for p in self.partitions):
-            yield "without it, %d partition%s would have too few replicas or zones" % (
+            yield "%d partition%s cannot spare it now" % (
                 count, "s" * (count > 1)), None, ""
 
     def placed(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):
             p = said.get("placer", {})
             if p.get("here") and p.get("unfinished"):
-                yield "%d partitions still have to be moved" % p["unfinished"], None, ""
+                yield "%d partitions still have to be moved%s" % (p["unfinished"], "".join(
+                    "; those of node %d wait while it is slow or set aside" % node
+                    for node in sorted(self.aside))), None, ""
             elif p.get("here") and p.get("led_elsewhere"):
                 yield "leadership of %d partitions still has to be transferred" % (
                     p["led_elsewhere"]), None, ""

@@ -63,7 +63,8 @@ def row_of(terminal: Terminal, status: dict[str, Any], n: dict[str, Any],
            cluster: Cluster, f: Figures) -> list[str]:
     state = n.get("state", "up")
     led = sum(1 for p in status["partitions"] if p["leader"] == n["id"])
-    held = sum(1 for p in status["partitions"] if n["id"] in cluster.holders(p))
+    held = sum(1 for p in status["partitions"] if n["id"] in cluster.holders(p) or
+               (cluster.has_aside(p) and p["learner"] == n["id"]))
     disk = value(f, "tidemark_disk_free_bytes")
     return [str(n["id"]), terminal.paint(state, STATES.get(state, "yellow")), str(led), str(held),
             "%d" % value(f, "tidemark_connections") if f else "",

@@ -153,7 +153,7 @@ bool verdicts_is_aside(const struct world *w, const struct sim_node *n, node_id 
 /* In lives with random faults, every other node that is set aside also counts as starved. */
 bool verdicts_is_starved(const struct world *w, const struct sim_node *n, node_id node)
 {
-	return !w->calm && n->slow.own.state == SLOW_NOT &&
+	return !w->calm && n->slow.own.state == SLOW_NOT && n->survey.penalty == 0 &&
 	       (report_of(n, node)->state == SLOW_STARVED ||
 		(is_set_aside(w, node) && node.v % 2 == 0));
 }
@@ -161,9 +161,9 @@ bool verdicts_is_starved(const struct world *w, const struct sim_node *n, node_i
 unsigned verdicts_penalty(const struct world *w, const struct sim_node *n, node_id node)
 {
 	bool is_slow = report_of(n, node)->state != SLOW_NOT || is_set_aside(w, node);
-	unsigned slow = is_slow && !w->calm ? SLOW_PENALTY : 0;
+	unsigned faults = node.v == n->id.v
+				  ? n->survey.penalty
+				  : link_survey_penalty_of(&n->survey, &n->hearts[node.v].verdict);
 
-	if (node.v == n->id.v)
-		return slow + n->survey.penalty;
-	return slow + link_survey_penalty_of(&n->survey, &n->hearts[node.v].verdict);
+	return slow_leader_penalty(faults, is_slow && !w->calm);
 }

@@ -124,8 +124,11 @@ def state_of(admin: Admin) -> State:
     # These may have been rolled back (R20), so a restore must compare the other nodes' backups.
     waiting = [p for p in said["partitions"] if p.get("awaited")]
     learning = [p for p in said["partitions"] if p["learner"] == said["node"]]
+    # A node stays aside for any time, in which its last useful backup must not expire.
+    is_aside = any(n["id"] == said["node"] and n.get("aside") for n in said.get("nodes", []))
+    troubles = [said["why"], *(p["why"] for p in waiting), "it is slow or set aside" * is_aside]
     return State(sorted(p["id"] for p in said["elsewhere"] + learning + waiting),
-                 said["why"] or next((p["why"] for p in waiting), ""), damaged)
+                 next(filter(None, troubles), ""), damaged)
 
 
 @contextmanager
