@@ -85,7 +85,7 @@ def test_a_cluster_is_made(etcd, tmp_path):
     n = Node(tmp_path / "n", etcd, zone="a")
     assert n.must(*n.create(5, 7)) == {"cluster": etcd.cluster, "node": 1, "partitions": 7}
     assert "node 1\n" in n.identity() and etcd.cluster in n.identity()
-    assert etcd.value("meta") == {"partitions": 7, "protocol": 12, "keys": 7}
+    assert etcd.value("meta") == {"partitions": 7, "protocol": 12, "keys": 7, "by_size": True}
     assert etcd.value("node/1")["zone"] == "a"
     assert "address" not in etcd.value("node/5")
     assert etcd.value("node/6") is None
