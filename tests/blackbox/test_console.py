@@ -188,7 +188,9 @@ def test_the_addresses_of_one_ipv6_network_share_the_limit_of_sign_ins():
 
     with concurrent.futures.ThreadPoolExecutor(50) as pool:
         try:
-            pool.map(guess, range(50))  # the throttle alone would let 20 pass and 32 wait
+            for number in range(20):  # free; in parallel, more would pass before these count
+                guess(number)
+            pool.map(guess, range(20, 50))  # the throttle alone would let 32 wait
             wait_until(lambda: any("too many concurrent requests" in a for a in answers))
         finally:
             s.stop()

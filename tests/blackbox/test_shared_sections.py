@@ -68,7 +68,8 @@ def test_only_options_that_may_differ_do_so_after_a_join(tmp_path, sections):
     for _ in "first", "repeated":
         adopt(second)
         differing = dict(first.config.values().items() ^ second.config.values().items())
-        local = ("mta.", "memory.", "scrub.", "limits.connections")
+        local = ("mta.", "memory.", "scrub.", "limits.connections", "search.cache",
+                 "search.open-files", "search.compaction-threads")
         assert {option for option in differing if not option.startswith(local)} == {
             "limits.commands", "limits.traffic", "limits.command-length", "lmtp.announce-dsn",
             "users.follow-userdb"}
