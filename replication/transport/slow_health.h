@@ -21,7 +21,7 @@ struct slow_status {
 	/* For any reason, including bad links to most peers (G12). The operator's choice gives way
 	 * to a slow node. */
 	bool is_aside;
-	/* It is aside, or slow while another node is. Promoted, it might only be lost again (R4). */
+	/* It is aside, or slow while another node is. Promoted, it might be lost again (R4). */
 	bool stays_learner;
 	uint64_t since_ms;  /* when this node learned of the verdict; CLOCK_BOOTTIME */
 	uint32_t delay_ms;  /* of the kind that `state` names, */

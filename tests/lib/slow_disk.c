@@ -13,6 +13,7 @@ enum { SECOND_MICROSECONDS = 1000 * 1000 };
 
 static void delay_sync(void)
 {
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): the server does not change its environment */
 	const char *folder = getenv("SLOW_DISKS");
 	char path[PATH_MAX], text[32] = "";
 
@@ -31,10 +32,10 @@ static void delay_sync(void)
 		NULL);
 }
 
-int fdatasync(int fd)
+int fdatasync(int fildes)
 {
 	delay_sync();
-	return (int)syscall(SYS_fdatasync, fd);
+	return (int)syscall(SYS_fdatasync, fildes);
 }
 
 int fsync(int fd)

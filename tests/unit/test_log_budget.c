@@ -204,7 +204,8 @@ static void assert_reach(struct node *n, struct log_cost bounds, uint64_t now_se
 START_TEST(the_reach_follows_from_the_recent_growth_and_the_first_bound)
 {
 	struct node n = { .dir = dir_make() };
-	const struct log_cost bounds = { UINT64_C(210) * (IN_ROW + IN_FILE), 300 * IN_ROW, 800 };
+	const struct log_cost bounds = { UINT64_C(210) * (IN_ROW + IN_FILE), UINT64_C(300) * IN_ROW,
+					 800 };
 	struct log_cost other = bounds;
 
 	node_open(&n, PARTITIONS);

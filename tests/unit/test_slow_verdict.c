@@ -194,7 +194,7 @@ START_TEST(a_report_survives_the_wire_and_a_bad_one_is_refused)
 	ck_assert(heartbeat_frame_put(&f, 4096, &out));
 	ck_assert_int_eq(heartbeat_frame_get(buf_span(&out), &back), _i ? ERR_BAD_INPUT : OK);
 	if (_i == 0) {
-		ck_assert_mem_eq(back.slow.delays_ms, f.slow.delays_ms, sizeof(f.slow.delays_ms));
+		ck_assert(back.slow.delays_ms[0] == UINT32_MAX && back.slow.delays_ms[1] == 7);
 		ck_assert(back.slow.state == SLOW_STARVED && back.slow.is_aside &&
 			  !back.slow.is_complete);
 	}

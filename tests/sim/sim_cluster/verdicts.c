@@ -45,7 +45,7 @@ static void judge_slowness(struct world *w, struct sim_node *n, uint64_t late_ms
 	uint64_t now_ms = node_ms(w, n);
 	unsigned count = 0;
 
-	if (w->now >= n->probed_at + 2 * SECOND + n->disk.sync_time) { /* the disk probe */
+	if (w->now >= n->probed_at + 2ULL * SECOND + n->disk.sync_time) { /* the disk probe */
 		n->probed_at = w->now;
 		n->syncs++;
 		n->sync_us += n->disk.sync_time;
