@@ -14,6 +14,7 @@
  *
  * The replica first checks that the leader has its committed entries (R22) and bodies. */
 #include "replication/partition/owner.h"
+#include "replication/partition/partition_health.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/repair_link.h"
@@ -49,6 +50,16 @@ static bool is_in_the_way(const struct partition *p, uint64_t now_ms)
 		now_ms >= p->made_room_ms + PARTITION_UNWANTED_SECONDS * UINT64_C(1000));
 }
 
+/* R24: a node that is aside keeps its replica current, and may stay a learner for days. */
+static unsigned count_copies(const struct partition *p)
+{
+	const struct configuration *c = &p->replica.config;
+	bool counts_learner = c->follower_count > 0 && partition_has_learner_aside(p) &&
+			      node_reaches(p->owner->node, c->learner);
+
+	return 1 + c->follower_count + counts_learner;
+}
+
 static bool is_unwanted(const struct partition *p, bool in_the_way)
 {
 	const struct replica *r = &p->replica;
@@ -56,7 +67,7 @@ static bool is_unwanted(const struct partition *p, bool in_the_way)
 
 	return r->state == REPLICA_FOLLOWING && r->log.last.v > 0 && !p->stopped &&
 	       !configuration_has_member(c, r->self) && c->learner.v != r->self.v &&
-	       (in_the_way || 1 + c->follower_count >= p->owner->node->options.cluster->copies);
+	       (in_the_way || count_copies(p) >= p->owner->node->options.cluster->copies);
 }
 
 static uint64_t patience_ms(const struct partition *p)

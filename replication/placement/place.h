@@ -23,6 +23,7 @@ struct place_node {
 	bool gone;                      /* silent for so long that a substitute is wanted */
 	bool is_scarce;                 /* its disk is nearly full (room.h) */
 	bool is_unmeasured;             /* its first report is still expected, so G4 adds nothing */
+	bool is_aside;                  /* R24; only a forecast needs it */
 	uint64_t weight;                /* G4; 0: the average of the others */
 	const struct disk_report *disk; /* NULL: unknown, so everything fits unless it is scarce */
 };

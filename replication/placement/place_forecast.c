@@ -45,9 +45,11 @@ static void count_partition(const struct place *a, unsigned p, const struct plac
 
 	for (unsigned i = 0; i < w->count; i++) {
 		struct place_node_forecast *n = forecast_of(a->in, f, w->nodes[i]);
+		bool is_aside =
+			c->learner.v == w->nodes[i].v && a->in->nodes[n - f->nodes].is_aside;
 
 		n->planned++;
-		if (configuration_has_member(c, w->nodes[i]))
+		if (is_aside || configuration_has_member(c, w->nodes[i]))
 			continue;
 		n->arriving++;
 		f->moving_bytes += a->sizes[p].bytes;

@@ -14,7 +14,7 @@ struct place_capacity {
 struct place_node_forecast {
 	unsigned share;    /* the replicas that its weight calls for */
 	unsigned planned;  /* the replicas that it will have */
-	unsigned arriving; /* of these, it is not a member yet */
+	unsigned arriving; /* of these, it has no copy yet */
 	unsigned leaving;  /* it is a member, and will not remain one */
 	bool lacks_space;  /* it stays below its share for that reason */
 };

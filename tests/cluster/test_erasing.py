@@ -175,6 +175,21 @@ def test_the_deadline_holds_for_new_replicas_and_unused_copies(make_cluster, tmp
     assert found_on(cluster, cluster.ids(), markers) == {}
 
 
+@pytest.mark.ci
+def test_an_unused_copy_is_erased_while_another_node_is_aside(make_cluster):
+    cluster = make_cluster(4, partitions=1)
+    joe = cluster.account()
+    markers = fill_account(cluster.connect(1, joe))
+    former, aside = cluster.status()["partitions"][0]["followers"]
+    wait_drained(cluster, former)
+    cluster.admin(aside).checked("POST", "/cluster/nodes/%d" % aside, {"state": "aside"})
+    cluster.wait_until(lambda s: s["partitions"][0]["learner"] == aside)
+    assert found_on(cluster, [former], markers)
+    path = request_erasure(cluster, aside, joe.name)
+    wait_until(lambda: cluster.admin(aside).checked("GET", path)["done"], step=0.5)
+    assert found_on(cluster, cluster.ids(), markers) == {}
+
+
 @pytest.mark.slow
 def test_a_pass_that_meets_damage_ends_after_the_repair(make_cluster):
     cluster = make_cluster(partitions=2)

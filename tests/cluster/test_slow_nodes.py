@@ -196,6 +196,7 @@ def test_the_operator_sets_a_node_aside(make_cluster, tmp_path):
     assert done.returncode == 0 and "warning" not in done.stderr, done
     s = cluster.wait_until(is_learner(1), what="a learner")
     assert s["healthy"] and "node 1 is set aside by the operator" in screen(cluster)
+    assert not any(n["arriving"] for n in cluster.admin(2).checked("GET", "/cluster/plan")["nodes"])
     for words, why in ((["set-aside", "--node", 2], "node 1 is set aside"),
                        (["set-aside", "--undo"], "node 1 is set aside"),
                        (["set-aside", "--node", 9], "there is no node 9"),

@@ -5,7 +5,7 @@ import json
 
 from tidemark import placement
 from tidemark.admin import Json
-from tidemark.messages import Trouble, Usage
+from tidemark.messages import Trouble, Usage, say
 from tidemark.node.node import ApiNode, Said
 from tidemark.output import print_result
 from tidemark.sizes import parse_size
@@ -28,6 +28,14 @@ def show(plan: Json, headline: str) -> None:
                             placement.moves_text(plan)]))
 
 
+def warn_of_waiting_moves(node: ApiNode, plan: Json) -> None:
+    if any(n["arriving"] for n in plan["nodes"]):
+        for row in node.page().get("nodes", []):
+            if row.get("aside"):
+                say("warning: the partitions of node %d do not move while it is slow or set aside"
+                    % row["id"])
+
+
 def balance(node: ApiNode, said: Said) -> int:
     if said.basis and not said.dry_run:
         node.need_coordinator()
@@ -35,6 +43,10 @@ def balance(node: ApiNode, said: Said) -> int:
     plan = need_plan(node, "?by=" + said.basis if said.basis else "")
     show(plan, "The cluster %s by %s." % ("would balance" if said.dry_run else "balances",
                                           plan["by"]))
+    if plan["by"] == "size" and not plan.get("capacity"):
+        say("warning: some disks are unknown, so these shares may change; a node may be down or "
+            "need an upgrade")
+    warn_of_waiting_moves(node, plan)
     return 0
 
 
@@ -45,5 +57,7 @@ def weight(node: ApiNode, said: Said) -> int:
     number = node.chosen(said.node)
     node.need_coordinator()
     node.admin.post("/cluster/weights/%d" % number, {"bytes": size})
-    show(need_plan(node), "Set the weight of node %d." % number)
+    plan = need_plan(node)
+    show(plan, "Set the weight of node %d." % number)
+    warn_of_waiting_moves(node, plan)
     return 0
