@@ -1,22 +1,25 @@
 """What a forwarded STORE sends between nodes (rule W10)."""
+import statistics
+
 from lib.imapc import Lit
 from lib.mails import simple_mail
 
-ROUNDS = 4
+ROUNDS = 6
 KEYWORD = "k" * 60
 
 
 def bytes_per_store(cluster, account, front, sessions):
-    """The sessions take turns, so each STORE must report the changes of all other sessions."""
+    """The sessions take turns, so each STORE must report the changes of all other sessions.
+    The median ignores the first rounds' setup, and the lanes' probes of 9,000 bytes."""
     clients = [cluster.connect(front, account, "INBOX") for _ in range(sessions)]
     costs = []
     for number in range(ROUNDS):
-        before = sent_bytes(cluster, account.owner)
         for i, c in enumerate(clients):
+            before = sent_bytes(cluster, account.owner)
             r = c.okay("STORE %d %sFLAGS (\\Flagged)" % (i + 1, "+-"[number % 2]))
             assert number == 0 or len(r.all("FETCH")) == sessions
-        costs.append((sent_bytes(cluster, account.owner) - before) / sessions)
-    return min(costs)
+            costs.append(sent_bytes(cluster, account.owner) - before)
+    return statistics.median(costs)
 
 
 def sent_bytes(cluster, node):

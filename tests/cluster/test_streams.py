@@ -7,6 +7,7 @@ from lib.imapc import Lit
 from lib.mails import simple_mail
 
 STORES = 40
+ROUND_STORES = 10
 
 
 def sent_bytes(cluster):
@@ -27,13 +28,13 @@ def add_keywords(c):
 
 def test_replication_does_not_repeat_the_configuration(cluster):
     """Two Appends and two Acks with the configuration need over 450 bytes. A busy machine repeats
-    messages, so one good round of several is enough."""
+    messages, and the lanes' probes are large, so one good round of many short ones is enough."""
     c, seen = with_one_message(cluster, 1, cluster.account(owner=1)), []
-    while len(seen) < 20 and min(seen, default=1000) > 420:
+    while len(seen) < 200 and min(seen, default=1000) > 420:
         before = sent_bytes(cluster)
-        for i in range(STORES):
+        for i in range(ROUND_STORES):
             c.okay("STORE 1 %sFLAGS.SILENT (\\Flagged)" % "+-"[i % 2])
-        seen.append((sent_bytes(cluster) - before) / STORES)
+        seen.append((sent_bytes(cluster) - before) / ROUND_STORES)
     assert min(seen) <= 420, seen
 
 
