@@ -423,7 +423,7 @@ class Cluster:
             p = said.get("placer", {})
             if p.get("here") and p.get("unfinished"):
                 yield "%d partitions still have to be moved%s" % (p["unfinished"], "".join(
-                    "; those of node %d wait while it is slow or set aside" % node
+                    "; those of node %d wait while it is aside" % node
                     for node in sorted(self.aside))), None, ""
             elif p.get("here") and p.get("led_elsewhere"):
                 yield "leadership of %d partitions still has to be transferred" % (
