@@ -124,7 +124,11 @@ def test_the_others_continue_without_a_node_that_loses_packets():
                                          observed.longest_round(served),
                                          observed.most_configurations()))
             assert observed.most_configurations() <= CONFIGURATIONS_MAX
-            assert "node 1: the links to most of the other nodes are bad" in cluster.status()["why"]
+            why = cluster.status()["why"]
+            assert {"node 1: the links to most of the other nodes are bad",
+                    "node 1: cut off from most of the other nodes"} & set(why)  # at moments, it is
+            for other in 2, 3:
+                assert any("between node 1 and node %d is bad" % other in w for w in why), why
         cluster.wait_healthy(LIMIT)
 
 
