@@ -20,7 +20,7 @@ struct place_node {
 	node_id id;
 	const char *zone;
 	enum node_state state;
-	bool gone;                      /* silent for so long that a substitute is wanted */
+	bool gone;                      /* silent long enough to need a substitute */
 	bool is_scarce;                 /* its disk is nearly full (room.h) */
 	bool is_unmeasured;             /* its first report is still expected, so G4 adds nothing */
 	bool is_aside;                  /* R24; only a forecast needs it */

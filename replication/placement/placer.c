@@ -303,13 +303,17 @@ static node_id leader_now(const struct placer *p, unsigned id)
 	return p->plan[id].nodes[0];
 }
 
+bool placer_is_aside(const struct placer *p, node_id node)
+{
+	return p->options.is_aside != NULL && p->options.is_aside(p->options.data, node);
+}
+
 /* R24: nothing is being copied to such a learner, so it must not hold up the moves of others. */
 static bool has_learner_aside(const struct placer *p, unsigned id)
 {
 	node_id learner = p->configs[id].learner;
 
-	return learner.v != 0 && p->options.is_aside != NULL &&
-	       p->options.is_aside(p->options.data, learner);
+	return learner.v != 0 && placer_is_aside(p, learner);
 }
 
 static void make_order(const struct placer *p, unsigned id, struct place_order *o)

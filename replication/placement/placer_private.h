@@ -70,6 +70,7 @@ bool placer_is_here(const struct placer *p, const struct known_node *n);
 
 /* The result points into `n`. */
 struct place_node placer_describe(const struct placer *p, const struct known_node *n);
+bool placer_is_aside(const struct placer *p, node_id node);
 
 /* placer_disks.c */
 void placer_disks_tick(struct placer *p);

@@ -25,8 +25,7 @@ struct placer_survey *placer_survey_new(const struct placer *p)
 		s->rows[i] = p->nodes[i].row;
 		s->nodes[i] = placer_describe(p, &p->nodes[i]);
 		s->nodes[i].zone = s->rows[i].zone;
-		s->nodes[i].is_aside = p->options.is_aside != NULL &&
-				       p->options.is_aside(p->options.data, s->rows[i].id);
+		s->nodes[i].is_aside = placer_is_aside(p, s->rows[i].id);
 		s->nodes[i].disk = disk_report_clone(p->nodes[i].disk);
 	}
 	memcpy(s->configs, p->configs, partitions * sizeof(*s->configs));

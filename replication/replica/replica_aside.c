@@ -1,5 +1,5 @@
 /* replica_aside.c: a leader continues without waiting for a node that is aside (R24). Whether it
- * can is decided anew in each tick, so nothing has to be remembered or undone. */
+ * can is decided again in each tick, so nothing has to be remembered or undone. */
 #include "replication/replica/replica_parts.h"
 
 enum { ASIDE_MEMBERS_MIN = 2 }; /* even with min_insync 1, slowness never leaves a single copy */

@@ -40,7 +40,7 @@ struct index_sizes {
 	unsigned compactions; /* at a time; 0: one */
 };
 
-/* Opens or makes `dir`. Of another format, or damaged, it begins anew, empty. `sizes` may be
+/* Opens or makes `dir`. Of another format, or damaged, it starts again, empty. `sizes` may be
  * NULL. */
 int text_index_open(const char *dir, const struct index_sizes *sizes, struct text_index **ret);
 void text_index_close(struct text_index **x); /* accepts NULL, leaves NULL */

@@ -17,6 +17,7 @@ from typing import Any, Optional
 
 from tidemark import placement, probes
 from tidemark.health_advice import Commands
+from tidemark.messages import counted
 from tidemark.node_reports import Json, ask, ask_all
 
 Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, and why
@@ -415,8 +416,7 @@ class Cluster:
 
     def not_awaited(self, node: int) -> Iterator[Reason]:
         if count := sum(node in self.holders(p) for p in self.partitions):
-            yield "%d partition%s cannot spare it now" % (
-                count, "s" * (count > 1)), None, ""
+            yield counted(count, "partition", "partitions") + " cannot spare it now", None, ""
 
     def placed(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):
@@ -474,8 +474,8 @@ class Cluster:
         take its place; or no disk has space."""
         if self.plan.get("unplaced") and not any(n["arriving"] for n in self.plan["nodes"]) and \
                 any(kind in ("copies", "not moved yet") for kind, _, _ in reasons):
-            yield "no disk has space for " + placement.counted(self.plan["unplaced"],
-                                                               "partition"), None, ""
+            yield "no disk has space for " + counted(
+                self.plan["unplaced"], "partition", "partitions"), None, ""
         waited_for = {p["id"]: p.get("learner") for _, p, _ in reasons if p}
         for n, said in sorted(self.said.items()):
             for p in [] if said.get("repairing") else said.get("partitions", []):

@@ -7,16 +7,12 @@ from contextlib import suppress
 from typing import Optional
 
 from tidemark.admin import Admin, Json, Refused
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, counted, say
 from tidemark.terminal import size_text
 from tidemark.waiting import wait_for
 
 COMPLETE_SECONDS = 15
 NODES_SHOWN = 8
-
-
-def counted(count: int, noun: str) -> str:
-    return "%d %s%s" % (count, noun, "s" * (count != 1))
 
 
 def some(texts: list[str]) -> str:
@@ -45,7 +41,8 @@ def moves_text(plan: Json) -> str:
     if not targets:
         return "no replica has to be copied"
     return "%s of about %s in total will be copied: %s" % (
-        counted(sum(n["arriving"] for n in targets), "replica"), size_text(plan["moving_bytes"]),
+        counted(sum(n["arriving"] for n in targets), "replica", "replicas"),
+        size_text(plan["moving_bytes"]),
         some(["%d to node %d" % (n["arriving"], n["id"]) for n in targets]))
 
 
@@ -72,15 +69,16 @@ def announce_drain(admin: Admin, node: int) -> None:
     if plan and stuck:
         raise Trouble("node %d cannot be drained: no other disk has space for %s of about %s in "
                       "total; add a node or enlarge a disk first" % (
-                          node, counted(stuck, "partition"), size_text(plan["unplaced_bytes"])))
+                          node, counted(stuck, "partition", "partitions"),
+                          size_text(plan["unplaced_bytes"])))
     say_moves(plan)
 
 
 def missing_copies(plan: Json) -> Iterator[str]:
     """Has the words of server/admin/reports/health_space.c."""
     if plan.get("missing"):
-        yield "no disk has space for the missing replicas of " + counted(plan["missing"],
-                                                                         "partition")
+        yield "no disk has space for the missing replicas of " + counted(
+            plan["missing"], "partition", "partitions")
 
 
 def node_without_space(plan: Json) -> int:

@@ -5,7 +5,7 @@ import json
 
 from tidemark import placement
 from tidemark.admin import Json
-from tidemark.messages import Trouble, Usage, say
+from tidemark.messages import Trouble, Usage, counted, say
 from tidemark.node.node import ApiNode, Said
 from tidemark.output import print_result
 from tidemark.sizes import parse_size
@@ -20,7 +20,7 @@ def need_plan(node: ApiNode, query: str = "") -> Json:
 
 
 def show(plan: Json, headline: str) -> None:
-    shares = ["node %d: %s%s" % (n["id"], placement.counted(n["planned"], "replica"),
+    shares = ["node %d: %s%s" % (n["id"], counted(n["planned"], "replica", "replicas"),
                                  ", weight " + size_text(n["weight"]) if n["weight"] else "")
               for n in plan["nodes"]]
     print_result(json.dumps(plan, separators=(",", ":")),
