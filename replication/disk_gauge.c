@@ -6,6 +6,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/periodic.h"
+#include "storage/base/thread.h"
 #include "storage/bodies/bulk.h"
 #include "storage/datadir/db.h"
 #include "storage/indexer/indexer.h"
@@ -15,7 +16,6 @@
 
 #include <glib.h>
 #include <stdatomic.h>
-#include <time.h>
 
 enum {
 	ROUND_MILLISECONDS = 500,
@@ -83,19 +83,11 @@ static uint64_t count_changes(const struct disk_gauge *g)
 	return changes;
 }
 
-static uint64_t thread_cpu_us(void)
-{
-	struct timespec t;
-
-	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 static void count_usage(struct disk_gauge *g)
 {
 	if (clock_boot_ms() < g->next_count_ms)
 		return;
-	uint64_t began_us = thread_cpu_us(), changes = count_changes(g);
+	uint64_t began_ns = thread_cpu_ns(), changes = count_changes(g);
 	struct store_snapshot *s = NULL;
 
 	if (changes != g->counted_changes && store_snapshot_open(g->db->store, &s) == OK) {
@@ -106,7 +98,7 @@ static void count_usage(struct disk_gauge *g)
 	}
 	store_snapshot_close(&s);
 	g->next_count_ms =
-		clock_boot_ms() + (thread_cpu_us() - began_us) * COUNT_REST_FACTOR / 1000;
+		clock_boot_ms() + (thread_cpu_ns() - began_ns) * COUNT_REST_FACTOR / 1000000;
 }
 
 /* The space of a deleted copy returns with a delay. Meanwhile the others would seem larger, and the

@@ -103,7 +103,7 @@ void thread_be_last(void)
 	(void)prctl(PR_SET_TIMERSLACK, 1ul); /* its shortest rests are short */
 }
 
-static uint64_t cpu_ns(void)
+uint64_t thread_cpu_ns(void)
 {
 	struct timespec t;
 
@@ -113,7 +113,7 @@ static uint64_t cpu_ns(void)
 
 void thread_pace_begin(struct thread_pace *p)
 {
-	*p = (struct thread_pace){ clock_boot_ns(), cpu_ns() };
+	*p = (struct thread_pace){ clock_boot_ns(), thread_cpu_ns() };
 }
 
 /* To yield lets in threads of this process, and costs next to nothing. Where each service has a
@@ -123,7 +123,7 @@ void thread_give_way(struct thread_pace *p)
 	(void)sched_yield();
 	if (clock_boot_ns() - p->wall_ns < STEP_NS)
 		return; /* saves the system call that the CPU time needs */
-	uint64_t worked = cpu_ns() - p->cpu_ns;
+	uint64_t worked = thread_cpu_ns() - p->cpu_ns;
 
 	if (worked < STEP_NS)
 		return;

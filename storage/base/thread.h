@@ -29,6 +29,9 @@ void thread_be_prompt(void);
 /* This thread gets what all others leave. */
 void thread_be_last(void);
 
+/* Returns the CPU time that the calling thread has used. */
+uint64_t thread_cpu_ns(void);
+
 /* How it fares since it began to work. */
 struct thread_pace {
 	uint64_t wall_ns, cpu_ns;
