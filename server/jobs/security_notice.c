@@ -16,6 +16,9 @@ static const struct {
 				    "An application password was created with the name:" },
 	[SECURITY_FACTOR_ADDED] = { "Your account has a new second factor",
 				    "An authenticator app was set up as a second factor." },
+	[SECURITY_PROVIDER_LINKED] = { "Your account was linked to an identity provider",
+				       "A user of this provider can now sign in to the web "
+				       "console:" },
 	[SECURITY_FACTOR_REMOVED] = { "Your second factor was removed",
 				      "An administrator has removed the second factor." },
 	[SECURITY_PASSWORD_RESET] = { "Your password was reset",

@@ -104,6 +104,7 @@ enum feature {
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
 	FEATURE_DISKS = 12,       /* nodes report their disks, and can have weights */
 	FEATURE_FILE_GROUPS = 12, /* compressed files have the bodies of one group of accounts */
+	FEATURE_OPENID = 12,      /* accounts are linked to users of an identity provider */
 	PROTOCOL_NEWEST = 12,     /* the highest version above */
 };
 

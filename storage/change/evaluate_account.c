@@ -11,6 +11,7 @@
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
 #include "storage/change/pauses.h"
+#include "storage/change/provider_link.h"
 #include "storage/change/second_factor.h"
 
 #include <string.h>
@@ -200,6 +201,7 @@ static Tm__Outcome secure_settings(struct evaluation *e, const struct account *a
 {
 	if (row->second_factor != NULL)
 		second_factor_unlock(row->second_factor);
+	provider_link_secure(row);
 	e->result->has_paused = eval_knows(e, FEATURE_PAUSES);
 	if (e->result->has_paused)
 		row->paused = pauses_due(a);

@@ -4,6 +4,7 @@
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
+#include "storage/change/provider_link.h"
 #include "storage/change/second_factor.h"
 
 /* Further ops for the account wait for the next batch, so they see this row. */
@@ -94,6 +95,72 @@ enum evaluated evaluate_change_factor(struct evaluation *e, const Tm__ChangeFact
 
 	return op->action == TM__CHANGE_FACTOR__ACTION__ENABLE ? enable_factor(e, a, row, op)
 							       : use_factor(e, a, row, op);
+}
+
+/* ---- the link to an identity provider ---- */
+
+static Tm__Outcome add_link(struct evaluation *e, Tm__AccountRow *row,
+			    const Tm__ChangeProviderLink *op, Tm__ProviderLink__Maker maker)
+{
+	Tm__ProviderLink *link = arena_alloc(e->arena, sizeof(*link));
+
+	tm__provider_link__init(link);
+	link->issuer = op->issuer;
+	link->subject = op->subject;
+	link->created = e->now;
+	link->maker = maker;
+	if (!provider_link_is_valid(link))
+		return TM__OUTCOME__CANNOT;
+	provider_link_remove(row);
+	row->provider_link = link;
+	return TM__OUTCOME__DONE;
+}
+
+static Tm__Outcome change_link(struct evaluation *e, Tm__AccountRow *row,
+			       const Tm__ChangeProviderLink *op)
+{
+	enum link_state state = provider_link_state(row, op->issuer, op->subject);
+
+	if (op->action == TM__CHANGE_PROVIDER_LINK__ACTION__SIGN_IN && state == LINK_AUTOMATIC)
+		return add_link(e, row, op, TM__PROVIDER_LINK__MAKER__FIRST_SIGN_IN);
+	if (op->action == TM__CHANGE_PROVIDER_LINK__ACTION__SET)
+		return add_link(e, row, op, TM__PROVIDER_LINK__MAKER__OPERATOR);
+	if (op->action == TM__CHANGE_PROVIDER_LINK__ACTION__ADD)
+		return row->provider_link != NULL
+			       ? TM__OUTCOME__NAME_EXISTS
+			       : add_link(e, row, op, TM__PROVIDER_LINK__MAKER__OWNER);
+	if (op->action != TM__CHANGE_PROVIDER_LINK__ACTION__REMOVE)
+		return state == LINK_MATCHES ? TM__OUTCOME__DONE : TM__OUTCOME__NO_PERMISSION;
+	if (row->provider_link == NULL)
+		return TM__OUTCOME__GONE;
+	provider_link_remove(row);
+	return TM__OUTCOME__DONE;
+}
+
+enum evaluated evaluate_change_provider_link(struct evaluation *e, const Tm__ChangeProviderLink *op)
+{
+	struct account *a;
+	enum evaluated rc = eval_account(e, &a);
+
+	if (a == NULL)
+		return rc;
+	if (!eval_knows(e, FEATURE_OPENID))
+		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
+	if (a->row->restoring) /* RestoreAccount would overwrite the link */
+		return evaluated(e, TM__OUTCOME__DOMAIN_REFUSES, "The account is being restored");
+	Tm__AccountRow *row = arena_copy_message(e->arena, &a->row->base);
+	Tm__Outcome outcome = change_link(e, row, op);
+	Tm__ProviderLink *link = row->provider_link;
+
+	if (outcome != TM__OUTCOME__DONE)
+		return evaluated(e, outcome, NULL);
+	if (link != NULL && op->flow != NULL) { /* PL4 */
+		if (ended_sessions_has(link->used_flows, op->flow))
+			return evaluated(e, TM__OUTCOME__CHANGED, NULL);
+		link->used_flows = ended_sessions_with(link->used_flows, op->flow, e->arena);
+	}
+	record_account_row(e, a, row);
+	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
 /* ---- sign-outs ---- */

@@ -174,6 +174,13 @@ static void add_factor(struct evaluation *e, const Tm__ChangeFactor *op)
 		add_security(e, SECURITY_FACTOR_REMOVED, NULL);
 }
 
+static void add_provider_link(struct evaluation *e, const Tm__ChangeProviderLink *op)
+{
+	if (op->action == TM__CHANGE_PROVIDER_LINK__ACTION__ADD ||
+	    op->action == TM__CHANGE_PROVIDER_LINK__ACTION__SET)
+		add_security(e, SECURITY_PROVIDER_LINKED, op->issuer);
+}
+
 /* The op has records, so it has made its change. Memory still has the earlier settings. */
 static void collect_security(struct evaluation *e, const Tm__Op *op)
 {
@@ -181,6 +188,8 @@ static void collect_security(struct evaluation *e, const Tm__Op *op)
 		add_credential(e, op->change_account);
 	if (op->what_case == TM__OP__WHAT_CHANGE_FACTOR)
 		add_factor(e, op->change_factor);
+	if (op->what_case == TM__OP__WHAT_CHANGE_PROVIDER_LINK)
+		add_provider_link(e, op->change_provider_link);
 	if (op->what_case != TM__OP__WHAT_SET_METADATA || op->set_metadata->mailbox[0] != '\0')
 		return;
 	for (size_t i = 0; i < op->set_metadata->n_entries; i++)

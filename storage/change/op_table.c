@@ -86,6 +86,7 @@ static bool domain_change_frees_space(const Tm__ChangeDomain *op)
 
 #define NO_FORMAT              ((struct op_format){ 0 })
 #define NEEDS(f)               ((struct op_format){ .feature = (f) })
+#define PREFERS(f)             ((struct op_format){ .feature = (f), .is_optional = true })
 #define NEEDS_IF(condition, f) ((condition) ? NEEDS(f) : NO_FORMAT)
 
 /* An earlier release would ignore a pause. A full disk must not prevent it, though. */
@@ -95,7 +96,7 @@ static struct op_format account_change_format(const Tm__Op *op)
 	if (logins_op_has_scope(op))
 		return NEEDS(FEATURE_LOGIN_SCOPES);
 	if (op->change_account->secure || op->change_account->block_pauses)
-		return (struct op_format){ .feature = FEATURE_PAUSES, .is_optional = true };
+		return PREFERS(FEATURE_PAUSES);
 	return NO_FORMAT;
 }
 
@@ -190,6 +191,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  NO_FORMAT, evaluate_change_names(e, op->change_names)) \
 	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, !op->change_factor->by_operator, NO_STEP, \
 	  NO_FORMAT, evaluate_change_factor(e, op->change_factor)) \
+	X(CHANGE_PROVIDER_LINK, OP_OWNER_ONLY, false, true, NO_STEP, PREFERS(FEATURE_OPENID), \
+	  evaluate_change_provider_link(e, op->change_provider_link)) \
 	X(CHANGE_PAUSE, OP_OWNER_ONLY, false, op->change_pause->pause_shares, NO_STEP, NO_FORMAT, \
 	  evaluate_change_pause(e, op->change_pause)) \
 	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \

@@ -620,6 +620,16 @@ static const Tm__OpResult *change_factor_op(void)
 	return op(TM__OP__WHAT_CHANGE_FACTOR, &c);
 }
 
+static const Tm__OpResult *change_provider_link_op(void)
+{
+	Tm__ChangeProviderLink c = TM__CHANGE_PROVIDER_LINK__INIT;
+
+	c.action = TM__CHANGE_PROVIDER_LINK__ACTION__SET;
+	c.issuer = TEXT("https://login.example.org");
+	c.subject = TEXT("1");
+	return op(TM__OP__WHAT_CHANGE_PROVIDER_LINK, &c);
+}
+
 static const Tm__OpResult *end_session_op(void)
 {
 	Tm__ConsoleSession s = TM__CONSOLE_SESSION__INIT;
@@ -736,6 +746,7 @@ static const struct line {
 	{ TM__OP__WHAT_CONFIRM_MEMBER, confirm_member_op, NONE },
 	{ TM__OP__WHAT_PUT_NAME, put_name_op, NONE },
 	{ TM__OP__WHAT_CHANGE_FACTOR, change_factor_op, NONE },
+	{ TM__OP__WHAT_CHANGE_PROVIDER_LINK, change_provider_link_op, NONE },
 	{ TM__OP__WHAT_END_SESSION, end_session_op, NONE },
 	{ TM__OP__WHAT_CHANGE_NAMES, change_names_op, NONE }, /* the mailboxes keep their names */
 	{ TM__OP__WHAT_APPLY_DOMAIN, apply_domain_op, NONE },

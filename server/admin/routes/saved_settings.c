@@ -15,6 +15,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/name_style.h"
 #include "storage/change/domain_rows.h"
+#include "storage/change/provider_link.h"
 #include "storage/change/second_factor.h"
 
 static const char invalid_content[] =
@@ -38,6 +39,7 @@ static bool has_valid_credentials(const Tm__AccountRow *row)
 			return false;
 	return row->n_app_passwords <= APP_PASSWORDS_MAX && row->n_verifiers <= SCRAM_HASHES &&
 	       (row->hash[0] == '\0' || password_hash_fault(span_str(row->hash)) == NULL) &&
+	       (row->provider_link == NULL || provider_link_is_valid(row->provider_link)) &&
 	       (row->second_factor == NULL || second_factor_is_valid(row->second_factor));
 }
 
