@@ -9,14 +9,17 @@
 #include "server/addresses/forward_address.h"
 #include "server/addresses/recipient_names.h"
 #include "server/addresses/sender_rule.h"
+#include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
+#include "server/auth/stored_name.h"
 #include "server/auth/userdb_follow.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/front/name_read.h"
 #include "storage/base/account_row.h"
+#include "storage/base/err.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -32,6 +35,8 @@ struct hop {
 	bool is_suspended;  /* a suspended domain has forwarded it */
 	bool is_deferred;   /* likewise, one that defers mail */
 	const Tm__DomainRow *mirrored; /* the alias domain whose catch-all is the last resort */
+	const char *
+		alias_domain; /* that has led here; NULL: none, or the directory was asked about it */
 };
 
 struct refusal {
@@ -93,6 +98,7 @@ struct resolver {
 	struct hop hop;
 	struct recipient_names names;
 	size_t name_at;
+	bool asks_directory;        /* the names are tried as users' further addresses */
 	bool has_asked_server;      /* about this name */
 	const Tm__ReadFrame *match; /* the account or alias with this name */
 	const char *match_detail;   /* while the userdb is asked about that account */
@@ -450,6 +456,7 @@ static void expand_domain_alias(struct resolver *r)
 	struct hop *hop = enqueue(r, address, r->hop.detail);
 
 	hop->is_target = r->hop.is_target;
+	hop->alias_domain = r->hop.domain;
 	hop->mirrored = r->domain->n_catch_all > 0 ? r->domain : r->hop.mirrored;
 	next_hop(r);
 }
@@ -476,6 +483,8 @@ static void expand_postmaster(struct resolver *r)
 	next_hop(r);
 }
 
+static bool ask_directory_first(struct resolver *r, const char *domain);
+
 /* No account and no alias has one of the address's names. */
 static void fall_back_on_domain(struct resolver *r)
 {
@@ -486,6 +495,9 @@ static void fall_back_on_domain(struct resolver *r)
 		dead_end(r, &restoring_domain); /* The name may not have returned yet. */
 	else if (r->domain != NULL && r->domain->alias_of[0] != '\0')
 		expand_domain_alias(r);
+	else if (ask_directory_first(r, r->asks_directory ? g_steal_pointer(&r->hop.alias_domain)
+							  : r->hop.domain))
+		return;
 	else if (catching != NULL && !is_for_sender(r))
 		expand_catch_all(r, catching);
 	else if (span_is(span_str(r->hop.local), "postmaster") && is_served(r) && !is_for_sender(r))
@@ -503,12 +515,16 @@ static void fall_back_on_domain(struct resolver *r)
 /* ---- the names of one address ---- */
 
 static void read_name(struct resolver *r);
+static void ask_directory(struct resolver *r);
 
 static void next_name(struct resolver *r)
 {
 	r->name_at++;
 	r->has_asked_server = r->has_asked_userdb = false;
-	read_name(r);
+	if (r->asks_directory && r->name_at < r->names.count)
+		ask_directory(r);
+	else
+		read_name(r);
 }
 
 /* Returns true for a name without a domain that only an empty lmtp.domains allows. */
@@ -551,19 +567,22 @@ static struct users *server_to_ask(const struct resolver *r)
 	return may_ask && users != NULL && users_know(users, USERS_NAME) ? users : NULL;
 }
 
-static void ask_server(struct resolver *r)
+static void ask_about_name(struct resolver *r)
 {
 	const struct newcomer_asker asker = { on_newcomer, on_loop_gone, r };
 	struct users *users = server_to_ask(r);
 
-	if ((is_unlisted_short_name(r) && r->domain != NULL) ||
-	    (r->hop.depth > 0 && !is_served(r))) {
-		next_name(r);
-		return;
-	}
 	r->ask = NULL; /* it ends when its callback returns */
 	r->asks_server = r->has_asked_server = true;
 	newcomer_find(users, r->front, r->names.at[r->name_at], &asker);
+}
+
+static void ask_server(struct resolver *r)
+{
+	if ((is_unlisted_short_name(r) && r->domain != NULL) || (r->hop.depth > 0 && !is_served(r)))
+		next_name(r);
+	else
+		ask_about_name(r);
 }
 
 /* An added domain that lmtp.domains does not list never falls back to names without a domain. */
@@ -621,6 +640,81 @@ static void on_named_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 		dead_end(r, r->hop.is_target ? &dead_alias : &unknown);
 	else
 		finish(r, &no_partition);
+}
+
+/* ---- users' further addresses in the directory ---- */
+
+static void on_owner_account(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
+{
+	struct resolver *r = data;
+
+	(void)a;
+	g_free(r->names.at[r->name_at]);
+	r->names.at[r->name_at] = g_strdup(name);
+	if (f->account != NULL)
+		take_account(r, f, matched_detail(r));
+	else if (f->outcome != TM__OUTCOME__NO_ACCOUNT)
+		finish(r, &no_partition);
+	else if (name_row_is_alias(f->name_row) || server_to_ask(r) == NULL)
+		next_name(r);
+	else
+		ask_about_name(r); /* which creates the account */
+}
+
+static void on_address_owner(void *data, const struct users_answer *a)
+{
+	struct resolver *r = data;
+	struct buf name = { 0 };
+
+	r->asks_server = false;
+	if (r->then == NULL) {
+		resolver_free(r);
+	} else if (a->said == USERS_UNAVAILABLE) {
+		finish(r, &no_server);
+	} else if (a->said != USERS_YES ||
+		   account_name_normalise(span_str(a->account), &name) != OK) {
+		next_name(r);
+	} else if (r->domain == NULL || !is_stopped_by(r, r->domain->suspension)) {
+		const struct name_query q = row_query(r, copy_text(r, buf_span(&name)));
+
+		stored_name_find(ask_of(r), &q, on_owner_account, r);
+	}
+	buf_free(&name);
+}
+
+static void ask_directory(struct resolver *r)
+{
+	const struct users_question q = { .about = USERS_ADDRESS,
+					  .account = r->names.at[r->name_at] };
+	const struct users_asker asker = { .loop = front_loop(r->front),
+					   .done = on_address_owner,
+					   .gone = on_loop_gone,
+					   .data = r };
+
+	r->ask = NULL; /* it ends when its callback returns */
+	r->asks_server = true;
+	users_ask(auth_address_directory(front_options(r->front)->auth), &q, &asker);
+}
+
+/* Goes through the names of the hop's local part in `domain`, and then falls back on the hop's
+ * domain again. Returns false if there is nothing to ask, as for a `domain` that is NULL. */
+static bool ask_directory_first(struct resolver *r, const char *domain)
+{
+	const struct auth *auth = front_options(r->front)->auth;
+
+	if (auth == NULL || auth_address_directory(auth) == NULL || r->is_callers_ask ||
+	    domain == NULL || domain[0] == '\0' || !is_served(r) ||
+	    (is_for_sender(r) && r->hop.is_target))
+		return false;
+	recipient_names_free(&r->names);
+	r->names = recipient_names_of(span_str(r->hop.local), span_str(domain), false,
+				      mail_delimiters(front_config(r->front)));
+	r->name_at = 0;
+	r->asks_directory = true;
+	if (r->names.count == 0)
+		return false;
+	ask_directory(r);
+	return true;
 }
 
 /* ---- accounts that follow the userdb ---- */
@@ -702,7 +796,7 @@ static void next_hop(struct resolver *r)
 		return;
 	}
 	r->hop = r->queue[r->taken++];
-	r->has_domain = r->has_asked_server = r->has_asked_userdb = false;
+	r->has_domain = r->has_asked_server = r->has_asked_userdb = r->asks_directory = false;
 	r->domain = NULL;
 	if (r->query.may_examine != NULL && is_hidden(r, join(r, r->hop.local, "@", r->hop.domain)))
 		return;

@@ -5,8 +5,9 @@
  *
  *   1. an account or an alias with one of the address's names (recipient_names.h)
  *   2. the same local part in the domain that this domain is an alias of
- *   3. the domain's catch-all
- *   4. for postmaster in a served domain, or without a domain: lmtp.postmaster
+ *   3. in a served domain, the user who has the address in the LDAP directory
+ *   4. the domain's catch-all
+ *   5. for postmaster in a served domain, or without a domain: lmtp.postmaster
  *
  * Aliases are expanded recursively. Each account and each outside address is returned once.
  * A suspension defers an alias only if it affects the alias itself or all of its targets.
@@ -35,9 +36,10 @@ enum resolver_purpose {
 	RESOLVE_RECIPIENT,
 	/* Likewise for the target of an alias, for which an empty lmtp.domains lists no domain. */
 	RESOLVE_TARGET,
-	/* Who may send as the address? That is the account with this name, or the accounts that an
-	 * alias names directly. A catch-all gives no such right. The result ignores the addresses
-	 * that the operator has assigned to accounts; sender_check.h includes them. */
+	/* Who may send as the address? That is the account with this name or with this address in
+	 * the directory, or the accounts that an alias names directly. A catch-all gives no such
+	 * right. The result ignores the addresses that the operator has assigned to accounts;
+	 * sender_check.h includes them. */
 	RESOLVE_SENDER,
 	/* Is the domain listed in lmtp.domains, added, or that of a bound address? `local` is
 	 * ignored. */

@@ -359,6 +359,11 @@ bool auth_has_external_server(const struct auth *a)
 	       (users_know(a->users, USERS_PASSWORD) || users_know(a->users, USERS_TOKEN));
 }
 
+struct users *auth_address_directory(const struct auth *a)
+{
+	return a->users != NULL && users_know(a->users, USERS_ADDRESS) ? a->users : NULL;
+}
+
 struct users *auth_newcomers(const struct auth *a)
 {
 	return a->newcomers ? a->users : NULL;

@@ -199,6 +199,8 @@ void auth_set_session_key(struct auth *a, const uint8_t key[static 32]);
 bool auth_has_external_server(const struct auth *a);
 /* Other servers that know accounts which may be made here; NULL: none may. Thread: any. */
 struct users *auth_newcomers(const struct auth *a);
+/* Returns the server that answers USERS_ADDRESS, or NULL. */
+struct users *auth_address_directory(const struct auth *a);
 
 /* Make verifiers for a new password in the pool (admin). done() is called on the pool's thread.
  * ERR_BUSY: not now; done() is not called then. */

@@ -140,7 +140,7 @@ struct config {
 	} users;
 
 	struct { /* server/users/ldap_options.h */
-		struct config_strings servers;
+		struct config_strings servers, address_attributes;
 		bool starttls;
 		const char *ca, *bind_dn, *password_file;
 		const char *base, *filter, *name_attribute, *quota_attribute;

@@ -142,6 +142,16 @@ const char *option_relay_flaw(struct span text)
 	return server_url_flaw(text, "smtp://", "is not the URL of an SMTP server");
 }
 
+/* RFC 4512 2.5 */
+const char *option_attribute_flaw(struct span text)
+{
+	bool is_valid = text.bytes > 0 && g_ascii_isalnum(text.at[0]);
+
+	for (size_t i = 0; is_valid && i < text.bytes; i++)
+		is_valid = g_ascii_isalnum(text.at[i]) || memchr("-.;", text.at[i], 3) != NULL;
+	return is_valid ? NULL : "is not the name of an LDAP attribute";
+}
+
 const char *option_ldap_flaw(struct span text)
 {
 	bool is_ldaps = text.bytes > 4 && text.at[4] == 's';

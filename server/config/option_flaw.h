@@ -6,6 +6,7 @@
 #include "storage/base/bytes.h"
 
 const char *option_address_flaw(struct span text);
+const char *option_attribute_flaw(struct span text);
 const char *option_author_flaw(struct span text);
 const char *option_base_url_flaw(struct span text);
 const char *option_bind_flaw(struct span text);

@@ -2,7 +2,8 @@
 #include "server/config/option_flaw.h"
 #include "server/config/option_tables.h"
 
-enum { LDAP_SERVERS_MAX = 8, LDAP_TEXT_BYTES = 2000, LDAP_ATTRIBUTE_BYTES = 100 };
+enum { LDAP_SERVERS_MAX = 8, LDAP_ADDRESS_ATTRIBUTES_MAX = 8 };
+enum { LDAP_TEXT_BYTES = 2000, LDAP_ATTRIBUTE_BYTES = 100 };
 
 static const struct option rows[] = {
 	{ "ldap.servers", OPTION_STRINGS, AT(ldap.servers), .max = LDAP_SERVERS_MAX, .preset = "[]",
@@ -42,6 +43,15 @@ static const struct option rows[] = {
 	  .doc = "The attribute whose first value is the account's name in Tidemark, such as mail, "
 		 "uid, userPrincipalName or sAMAccountName. It decides whose mail a login opens, "
 		 "so it must be unique, and users must be unable to change it." },
+	{ "ldap.address-attributes", OPTION_STRINGS, AT(ldap.address_attributes),
+	  .max = LDAP_ADDRESS_ATTRIBUTES_MAX, .preset = "[]", .flaw = option_attribute_flaw,
+	  .allowed = "names of attributes",
+	  .doc = "The attributes with the addresses at which a user receives mail and from which "
+		 "the user may send, such as [mail, proxyAddresses]. "
+		 "A value may begin with smtp:. Only addresses in added domains and in "
+		 "lmtp.domains apply, and never the name of an account or an alias. "
+		 "Mail is deferred if several users have its address. Users must be unable to "
+		 "change these attributes." },
 	{ "ldap.quota-attribute", OPTION_STRING, AT(ldap.quota_attribute), .min = 1,
 	  .max = LDAP_ATTRIBUTE_BYTES, .example = "mailQuota",
 	  .doc = "The attribute with the account's quota: a number of bytes, a size such as 5G, or "

@@ -21,6 +21,8 @@ struct ldap_options server_ldap_options(const struct config *c)
 		.base = c->ldap.base,
 		.filter = c->ldap.filter,
 		.name_attribute = c->ldap.name_attribute,
+		.address_attributes = c->ldap.address_attributes.at,
+		.address_attribute_count = c->ldap.address_attributes.count,
 		.quota_attribute = c->ldap.quota_attribute,
 		.group_base = c->ldap.group_base,
 		.group_filter = c->ldap.group_filter,

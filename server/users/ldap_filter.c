@@ -1,7 +1,5 @@
 #include "server/users/ldap_filter.h"
 
-#include "storage/base/bytes.h"
-
 #include <glib.h>
 #include <ldap.h>
 #include <string.h>
@@ -19,6 +17,14 @@ static void append_escaped(GString *filter, struct span value)
 			g_string_append_c(filter, value.at[i]);
 		else
 			g_string_append_printf(filter, "\\%02x", (unsigned char)value.at[i]);
+}
+
+char *ldap_filter_escape(struct span value)
+{
+	GString *text = g_string_new(NULL);
+
+	append_escaped(text, value);
+	return g_string_free(text, FALSE);
 }
 
 static char *fill_pattern(const char *pattern, const struct variable *variables)

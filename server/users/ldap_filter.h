@@ -3,6 +3,10 @@
 #ifndef SERVER_USERS_LDAP_FILTER_H
 #define SERVER_USERS_LDAP_FILTER_H
 
+#include "storage/base/bytes.h"
+
+/* Returns the value as it must be written in a filter, for g_free(). */
+char *ldap_filter_escape(struct span value);
 /* Replaces %u with the name, and %n and %d with its parts before and after the last @. Returns the
  * filter for g_free(), or NULL if the pattern has another variable, or neither %u nor %n. */
 char *ldap_filter_for_user(const char *pattern, const char *name);

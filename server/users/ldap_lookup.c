@@ -1,5 +1,6 @@
 #include "server/users/ldap_lookup.h"
 
+#include "server/users/ldap_addresses.h"
 #include "server/users/ldap_entry.h"
 #include "server/users/ldap_filter.h"
 #include "storage/base/clock.h"
@@ -27,6 +28,7 @@ struct entry_lookup {
 void ldap_finding_clear(struct ldap_finding *f)
 {
 	g_free(f->name);
+	g_strfreev(f->addresses);
 	g_strfreev(f->groups);
 	*f = (struct ldap_finding){ .said = USERS_UNAVAILABLE, .quota = quota_all(QUOTA_PRESET) };
 }
@@ -171,6 +173,7 @@ static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, boo
 	k->finding->name = ldap_entry_text(handle, k->entry, k->options->name_attribute);
 	if (k->dn == NULL || k->dn[0] == '\0' || k->finding->name == NULL)
 		return refuse_flawed_entry(k, "the entry has no readable ldap.name-attribute");
+	k->finding->addresses = ldap_addresses_of(handle, k->entry, k->options);
 	k->finding->is_disabled = ldap_entry_is_disabled(handle, k->entry, time(NULL));
 	if (k->question->about == USERS_PASSWORD)
 		return verify_by_bind(k);
@@ -189,8 +192,9 @@ static bool can_bind_with(struct span password)
 static int search_user(const struct entry_lookup *k, const char *name, LDAPMessage **ret)
 {
 	const struct ldap_options *o = k->options;
-	const char *const attributes[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES, "uid",
-					   o->name_attribute,      o->quota_attribute,       NULL };
+	const char *const wanted[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES, "uid",
+				       o->quota_attribute, NULL };
+	g_autofree const char **attributes = ldap_addresses_request(o, wanted);
 	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
 
 	assert(filter != NULL);
@@ -212,6 +216,19 @@ static int search_either_spelling(const struct entry_lookup *k, LDAPMessage **re
 	return search_user(k, ascii, ret);
 }
 
+static int find_address_owner(const struct entry_lookup *k)
+{
+	struct ldap_owner owner;
+	int rc = ldap_addresses_find_owner(k->link, k->options, k->question->account, &owner);
+
+	k->finding->name = owner.name;
+	if (owner.is_ambiguous)
+		k->finding->flaw = "several users have this address";
+	else if (rc == LDAP_SUCCESS)
+		k->finding->said = owner.name != NULL ? USERS_YES : USERS_NO;
+	return rc;
+}
+
 int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
 		struct ldap_refusals *refusals, const struct ask *q, struct ldap_finding *ret)
 {
@@ -221,6 +238,8 @@ int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
 	LDAPMessage *entries = NULL;
 
 	assert(q->about != USERS_TOKEN);
+	if (q->about == USERS_ADDRESS)
+		return find_address_owner(&k);
 	if (q->about == USERS_PASSWORD && !can_bind_with(ask_secret(q)))
 		return conclude_lookup(&k, USERS_NO, NULL);
 	int rc = search_either_spelling(&k, &entries);

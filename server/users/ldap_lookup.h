@@ -15,6 +15,7 @@ struct ldap_finding {
 	enum users_said said;
 	char *name;         /* of the account, or NULL */
 	bool is_disabled;   /* with a name: the entry's state, whatever the question was */
+	char **addresses;   /* with an entry: from ldap_addresses_of() */
 	char **groups;      /* as in struct users_answer */
 	struct quota quota; /* likewise */
 	const char *why;    /* likewise; a constant */

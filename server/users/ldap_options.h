@@ -12,6 +12,8 @@ struct ldap_options {
 	const char *ca;                      /* NULL: the system's */
 	const char *bind_dn, *password_file; /* NULL: searches are anonymous */
 	const char *base, *filter, *name_attribute;
+	const char *const *address_attributes;
+	size_t address_attribute_count;
 	const char *quota_attribute;           /* may be NULL */
 	const char *group_base, *group_filter; /* likewise */
 };

@@ -183,7 +183,7 @@ static void finish_ldap_job(struct message *m, void *receiver)
 	if (f->said == USERS_UNAVAILABLE) {
 		users_unanswered(s->users, q, j->unreachable == s->options->server_count);
 	} else {
-		if (f->name != NULL)
+		if (f->name != NULL && q->about != USERS_ADDRESS)
 			users_record_disabled(s->users, q, f->name, f->is_disabled);
 		q->why = g_strdup(f->why);
 		q->groups = g_steal_pointer(&f->groups);

@@ -55,6 +55,7 @@ struct users {
 	struct key_source *key_source;
 	struct login_cache *cache;
 	struct login_cache *quota_cache; /* a cached password implies a name, but no quota */
+	struct login_cache *address_cache;
 	struct silence silence[SOURCES];
 	GQueue in_line; /* questions whose askers still wait, the oldest first */
 	uint64_t next_probe_ms;
@@ -67,7 +68,9 @@ struct users {
 static bool knows(const struct users_options *o, enum source s, enum users_about about)
 {
 	switch (s) {
-	case SOURCE_LDAP: return about != USERS_TOKEN && o->ldap.server_count > 0;
+	case SOURCE_LDAP:
+		return about != USERS_TOKEN && o->ldap.server_count > 0 &&
+		       (about != USERS_ADDRESS || o->ldap.address_attribute_count > 0);
 	case SOURCE_DOVECOT: return about == USERS_PASSWORD && o->dovecot != NULL;
 	case SOURCE_DOVECOT_FIND:
 		return (about == USERS_NAME || about == USERS_ACCESS) && o->dovecot_find != NULL;
@@ -171,6 +174,8 @@ static struct login login_of(const struct ask *q)
 
 static struct login_cache *cache_for(const struct users *u, const struct ask *q)
 {
+	if (q->about == USERS_ADDRESS)
+		return u->address_cache;
 	return q->wants_quota ? u->quota_cache : u->cache;
 }
 
@@ -192,7 +197,7 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 
 	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
 		return;
-	if (q->wants_quota || said == USERS_YES)
+	if (q->wants_quota || (said == USERS_YES && q->about != USERS_ADDRESS))
 		login_cache_set_ban(u->cache, q->account, LOGIN_BAN_REMOVED, said == USERS_NO);
 	if (said == USERS_BLOCKED)
 		login_cache_block(u->cache, q->account);
@@ -221,6 +226,11 @@ static enum users_said said_without_answer(const struct users *u, const struct a
 	return q->about == USERS_ACCESS && login_cache_is_banned(u->cache, q->account)
 		       ? USERS_BLOCKED
 		       : USERS_UNAVAILABLE;
+}
+
+static bool is_for_delivery(const struct ask *q)
+{
+	return q->about == USERS_NAME || q->about == USERS_ADDRESS;
 }
 
 static int64_t confirmation_time(const struct login_said *cached)
@@ -252,7 +262,7 @@ static void end_without(struct users *u, struct ask *q)
 		    u->ldap == NULL) /* otherwise the password may be right */
 			remember(u, q, USERS_NO);
 		end(u, q, USERS_NO);
-	} else if (c >= CACHED_OLD && (q->down || q->about == USERS_NAME)) {
+	} else if (c >= CACHED_OLD && (q->down || is_for_delivery(q))) {
 		end_cached(u, q, &cached);
 	} else {
 		q->answer.guessed = c == CACHED_OTHER;
@@ -300,7 +310,7 @@ static void tell_late(struct users *u, struct ask *q)
 	struct login_said cached;
 	bool down = q->down || silence_found(&u->silence[q->source], clock_boot_ms());
 
-	if (look(u, q, &cached) >= CACHED_OLD && (down || q->about == USERS_NAME))
+	if (look(u, q, &cached) >= CACHED_OLD && (down || is_for_delivery(q)))
 		tell_early(u, q, USERS_YES, &cached);
 	else
 		tell_early(u, q, q->asker.waits ? USERS_LATE : said_without_answer(u, q), NULL);
@@ -559,6 +569,7 @@ static void free_all(struct users *u)
 	g_free(u->client_secret);
 	login_cache_free(&u->cache);
 	login_cache_free(&u->quota_cache);
+	login_cache_free(&u->address_cache);
 	fair_free(&u->questions);
 	curl_multi_cleanup(u->multi);
 	free(u);
@@ -591,6 +602,7 @@ int users_open(const struct users_options *o, struct users **ret, struct buf *wh
 	curl_multi_setopt(u->multi, CURLMOPT_MAX_TOTAL_CONNECTIONS, (long)OUTSIDE_AT_ONCE_MAX);
 	u->cache = login_cache_new(o->fresh_ms, o->down_ms, OUTSIDE_CACHE_ENTRIES);
 	u->quota_cache = login_cache_new(o->fresh_ms, o->down_ms, OUTSIDE_CACHE_ENTRIES);
+	u->address_cache = login_cache_new(o->fresh_ms, o->down_ms, OUTSIDE_CACHE_ENTRIES);
 	if (o->dovecot != NULL)
 		u->dovecot = dovecot_auth_new(u, o->dovecot, false, o->timeout_ms);
 	if (o->dovecot_find != NULL)

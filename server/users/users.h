@@ -51,6 +51,7 @@ struct users_options {
 enum users_about {
 	USERS_PASSWORD, /* is it right? */
 	USERS_NAME,     /* does the account exist? */
+	USERS_ADDRESS,  /* which account has this address among its further ones? */
 	USERS_TOKEN,    /* whose is it? */
 	USERS_ACCESS,   /* may the account log in from there? What else opens it was right */
 };

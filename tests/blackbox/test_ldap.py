@@ -412,6 +412,7 @@ def test_a_frozen_server_counts_as_down_after_30_seconds(new_slapd: NewSlapd) ->
     ("bind-dn: cn=a, password-file: /dev/null", "empty first line"),
     ("filter: (uid=joe)", "must contain %u"), ("filter: (uid=%u%s)", "no other variable"),
     ("filter: (uid=%u", "not a valid LDAP filter"),
+    ("address-attributes: [mail=x]", "not the name of an LDAP attribute"),
     ("group-filter: (member=%D)", "requires users.follow-userdb")])
 def test_check_refuses_unsafe_settings(tmp_path: Path, options: str, why: str) -> None:
     servers = "" if "servers" in options else "servers: ldaps://127.0.0.1/, "

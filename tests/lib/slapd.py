@@ -19,7 +19,8 @@ from lib.waiting import wait_until
 
 BASE = "dc=example,dc=org"
 SERVICE = "cn=tidemark," + BASE
-EXTRA_ATTRIBUTES = ("mailQuota", "userAccountControl", "accountExpires", "nsAccountLock")
+EXTRA_ATTRIBUTES = ("mailQuota", "userAccountControl", "accountExpires", "nsAccountLock",
+                    "proxyAddresses")
 # bind_anon_dn makes a bind with an empty password succeed, as it does in Active Directory.
 CONFIG = """
 include {root}/etc/ldap/schema/core.schema
