@@ -35,8 +35,7 @@ struct hop {
 	bool is_suspended;  /* a suspended domain has forwarded it */
 	bool is_deferred;   /* likewise, one that defers mail */
 	const Tm__DomainRow *mirrored; /* the alias domain whose catch-all is the last resort */
-	const char *
-		alias_domain; /* that has led here; NULL: none, or the directory was asked about it */
+	const char *alias_domain;      /* that has led here; NULL once the directory is asked */
 };
 
 struct refusal {
