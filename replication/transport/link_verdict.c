@@ -16,6 +16,7 @@ enum {
 	SILENT_MILLISECONDS = LATE_MILLISECONDS + (LATE_TICKS_MAX - 1) * HEARTBEAT_MILLISECONDS,
 	FORGIVE_MILLISECONDS = 30 * 1000, /* for each late tick */
 	OUTAGES_MAX = 4,
+	OUTAGE_LONG_MILLISECONDS = 2000,
 	OUTAGES_APART_MILLISECONDS = 15 * 1000,
 };
 static_assert(SUSPECT_MILLISECONDS > FRESH_MILLISECONDS + HEARTBEAT_MILLISECONDS,
@@ -98,20 +99,26 @@ static enum link_state observe(struct link_verdict *v, uint64_t now_ms, bool is_
 }
 
 /* A node that loses packets on all its links has no witness. Returns true if an outage begins that
- * is one of many. A stall of either node unsettles it, so that its outages are not counted. */
+ * is one of many. A stall of either node unsettles it, so that its outages are not counted.
+ *
+ * TCP's back-off makes the outages of such a node long and few. Therefore any answer ends an
+ * outage, even an overdue one, and a long outage counts twice. */
 static bool fails_again(struct link_verdict *v, uint64_t now_ms, bool are_settled)
 {
-	bool was_in_outage = v->is_in_outage;
+	uint64_t quiet_ms = now_ms - MIN(now_ms, MAX(v->arrived_ms, v->excused_ms));
+	unsigned before = v->outage_weight;
 
 	if (!are_settled || now_ms >= v->outage_ms + OUTAGES_APART_MILLISECONDS)
 		v->outages = 0;
-	v->is_in_outage = unanswered_ms(v, now_ms) >= LATE_MILLISECONDS;
-	if (v->is_in_outage)
+	v->outage_weight = 0;
+	if (quiet_ms >= LATE_MILLISECONDS) {
+		v->outage_weight = quiet_ms >= OUTAGE_LONG_MILLISECONDS ? 2 : 1;
 		v->outage_ms = now_ms;
-	if (!v->is_in_outage || was_in_outage || !are_settled)
+	}
+	if (v->outage_weight <= before || !are_settled)
 		return false;
 	v->outages = MIN(v->outages + 1, OUTAGES_MAX);
-	return v->outages == OUTAGES_MAX;
+	return before == 0 && v->outages == OUTAGES_MAX;
 }
 
 /* ---- the verdict ---- */

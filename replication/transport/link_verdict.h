@@ -52,10 +52,10 @@ struct link_verdict {
 	uint64_t excused_ms;  /* no answer to an earlier beat is missed */
 	uint64_t vouched_ms;  /* when a third node last vouched for the peer; 0: never */
 	unsigned late_ticks;
-	uint64_t forgiven_ms; /* when late_ticks last shrank */
-	unsigned outages;     /* in close succession, with or without a witness */
-	bool is_in_outage;
-	uint64_t outage_ms; /* the last tick of one */
+	uint64_t forgiven_ms;   /* when late_ticks last shrank */
+	unsigned outages;       /* in close succession, with or without a witness */
+	unsigned outage_weight; /* of the current one: 1, or 2 if it is long; 0: there is none */
+	uint64_t outage_ms;     /* the last tick of one */
 
 	enum link_state own;
 	uint64_t fault_ms; /* the last fault */

@@ -12,6 +12,7 @@ from lib.waiting import let_time_pass, wait_until
 from observed import (CONFIGURATIONS_MAX, DURATION, LEADERS_MAX, LIMIT, SERVED_SECONDS, Observed,
                       Repeating)
 
+START_SECONDS = 10  # LINK_START_MILLISECONDS
 LOST = "the link between node 1 and node 2 is bad: heartbeats are lost, although another node " \
     "reaches both"
 SEVERED = "the link between node 1 and node 2 is bad: heartbeats pass, but large packets are lost"
@@ -108,6 +109,7 @@ def test_all_nodes_serve_all_accounts_over_a_bad_link(fault, nodes, partitions):
 def test_the_others_continue_without_a_node_that_loses_packets():
     with cut_cluster(partitions=6) as cluster:
         cluster.wait_spread()
+        let_time_pass(START_SECONDS, "the nodes become settled")
         with Observed(cluster, nodes=[2, 3]) as observed:
             for other in "node2", "node3":
                 cluster.net.spoil("node1", other, loss=0.3)
@@ -123,6 +125,7 @@ def test_the_others_continue_without_a_node_that_loses_packets():
                   "%d configurations" % (noticed - began, served - began,
                                          observed.longest_round(served),
                                          observed.most_configurations()))
+            assert served - began <= SERVED_SECONDS
             assert observed.most_configurations() <= CONFIGURATIONS_MAX
             why = cluster.status()["why"]
             assert {"node 1: the links to most of the other nodes are bad",

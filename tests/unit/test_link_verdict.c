@@ -141,7 +141,7 @@ START_TEST(a_node_that_was_isolated_or_stalled_blames_no_link)
 }
 END_TEST
 
-/* Outages of 2 s that no third node witnesses. */
+/* Outages of 1 s that no third node witnesses. */
 static const struct {
 	uint64_t apart_ms;
 	bool is_peer_settled, is_slow;
@@ -160,10 +160,37 @@ START_TEST(frequent_outages_need_no_witness_unless_a_node_stalls)
 	s.peer.reported.is_settled = outages[_i].is_peer_settled;
 	s.is_slow = outages[_i].is_slow;
 	for (int i = 0; i < 3; i++) {
-		ck_assert_int_eq(interrupt(&s, 2 * SECOND), LINK_GOOD);
+		ck_assert_int_eq(interrupt(&s, SECOND), LINK_GOOD);
 		(void)pass(&s, outages[_i].apart_ms);
 	}
-	ck_assert_int_eq(interrupt(&s, 2 * SECOND), outages[_i].state);
+	ck_assert_int_eq(interrupt(&s, SECOND), outages[_i].state);
+}
+END_TEST
+
+START_TEST(a_long_outage_counts_twice)
+{
+	struct scene s = healthy_scene();
+
+	s.is_witness_cut = true;
+	for (int i = 0; i < 2; i++) {
+		ck_assert_int_eq(interrupt(&s, 8 * SECOND), LINK_GOOD);
+		ck_assert_int_eq(pass(&s, SECOND), LINK_GOOD);
+	}
+	ck_assert_int_eq(interrupt(&s, SECOND), LINK_LATE);
+}
+END_TEST
+
+/* TCP delivers old answers after a loss, and then stalls again. */
+START_TEST(an_overdue_answer_separates_two_outages)
+{
+	struct scene s = healthy_scene();
+
+	s.is_witness_cut = true;
+	for (int i = 0; i < 3; i++) {
+		ck_assert_int_eq(interrupt(&s, SECOND), LINK_GOOD);
+		link_verdict_on_answer(&s.peer, s.peer.answered_ms + TICK, s.now_ms);
+	}
+	ck_assert_int_eq(interrupt(&s, SECOND), LINK_LATE);
 }
 END_TEST
 
@@ -314,6 +341,8 @@ int main(void)
 			    (int)G_N_ELEMENTS(flaps));
 	tcase_add_test(all, a_dead_peer_causes_no_verdict_and_suspends_one);
 	tcase_add_test(all, a_node_that_was_isolated_or_stalled_blames_no_link);
+	tcase_add_test(all, a_long_outage_counts_twice);
+	tcase_add_test(all, an_overdue_answer_separates_two_outages);
 	tcase_add_loop_test(all, frequent_outages_need_no_witness_unless_a_node_stalls, 0,
 			    (int)G_N_ELEMENTS(outages));
 	tcase_add_test(all, a_node_vouches_only_for_a_peer_that_has_answered_steadily);
