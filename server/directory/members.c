@@ -4,6 +4,7 @@
 #include "server/directory/member_names.h"
 #include "server/directory/name_change.h"
 #include "server/front/name_read.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/account_key.h"
 #include "storage/base/account_row.h"
 #include "storage/base/crash_point.h"
@@ -121,16 +122,17 @@ static void confirm(struct member_task *t, struct ask *a, Tm__MemberShare *share
 
 /* ---- refreshing a member ---- */
 
-static bool has_read_renamed_account(const struct member_task *t)
+static bool has_read_account_with_name_rows(const struct member_task *t)
 {
-	return t->account != NULL && t->account->current_name[0] != '\0';
+	return t->account != NULL &&
+	       (t->account->current_name[0] != '\0' || account_is_bound(t->account));
 }
 
 static void on_refreshed(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	const struct member_task *t = data;
 
-	if (r->outcome == TM__OUTCOME__DONE && has_read_renamed_account(t))
+	if (r->outcome == TM__OUTCOME__DONE && has_read_account_with_name_rows(t))
 		name_vacate_all(a, t->account, t->then, t->data);
 	else
 		end_with(t, a, r->outcome);
@@ -298,7 +300,7 @@ static void on_change_ended(void *data, struct ask *a, const Tm__OpResult *r)
 
 	(void)r;
 	if (t->result->outcome == TM__OUTCOME__DONE &&
-	    t->op->what_case == TM__OP__WHAT_DELETE_ACCOUNT && has_read_renamed_account(t))
+	    t->op->what_case == TM__OP__WHAT_DELETE_ACCOUNT && has_read_account_with_name_rows(t))
 		name_vacate_all(a, t->account, t->then, t->data);
 	else
 		t->then(t->data, a, t->result);

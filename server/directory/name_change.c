@@ -5,6 +5,7 @@
 #include "server/directory/member_names.h"
 #include "server/directory/members.h"
 #include "server/front/name_read.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/account_row.h"
 #include "storage/change/domain_rows.h"
 
@@ -140,7 +141,11 @@ void name_vacate_all(struct ask *a, const Tm__AccountRow *deleted, ask_op_then *
 	struct name_task *t = task_new(a, "", then, data);
 
 	t->deleted = arena_copy_message(ask_arena(a), &deleted->base);
-	vacate_next(t, a, NULL);
+	t->vacated = deleted->current_name[0] == '\0'; /* a key has no row */
+	if (account_is_bound(deleted))
+		name_vacate(a, deleted->binding->entry, vacate_next, t);
+	else
+		vacate_next(t, a, NULL);
 }
 
 /* ---- aliases ---- */

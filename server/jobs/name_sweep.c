@@ -5,6 +5,7 @@
 #include "server/directory/members.h"
 #include "server/directory/name_change.h"
 #include "server/front/name_read.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/expiry_clock.h"
 
@@ -76,7 +77,7 @@ static void check_next_name(struct account_check *c, struct ask *a)
 {
 	size_t at = c->checked++;
 
-	if (at > c->account->n_former_names) {
+	if (at > c->account->n_former_names || c->account->current_name[0] == '\0') {
 		sweep_next(c->sweep, a);
 		return;
 	}
@@ -84,13 +85,33 @@ static void check_next_name(struct account_check *c, struct ask *a)
 	name_read(a, &(struct name_query){ .name = c->name }, on_name, c);
 }
 
+static void on_entry_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct account_check *c = data;
+	Tm__NameRow row = TM__NAME_ROW__INIT;
+
+	if (f->outcome != TM__OUTCOME__DONE || directory_row_of(f) != NULL) {
+		check_next_name(c, a);
+		return;
+	}
+	row.key = c->account->name;
+	name_ask_put(a, c->account->binding->entry, &row, 0);
+	ask_send_op(a, on_repaired, c);
+}
+
 static void check_account(void *data, struct sweep *s, struct ask *a, const Tm__ListedAccount *one)
 {
 	struct account_check *c = arena_alloc(ask_arena(a), sizeof(*c));
+	const char *entry = binding_or_empty(one->binding)->entry;
 
 	(void)data;
 	*c = (struct account_check){ .sweep = s, .account = one };
-	check_next_name(c, a);
+	if (entry[0] == '\0') {
+		check_next_name(c, a);
+		return;
+	}
+	directory_ask_row(a, entry, name_row_key(ask_arena(a), entry));
+	ask_send_read(a, on_entry_row, c);
 }
 
 static void list_renamed(const struct front *f, Tm__ListAccounts *l)
@@ -148,6 +169,31 @@ static void on_pointed_account(void *data, struct ask *a, const Tm__ReadFrame *f
 		check_next_row(c, a);
 }
 
+static void on_bound_account(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct row_check *c = data;
+	const Tm__AccountList *list = f->accounts;
+
+	if (list == NULL ||
+	    (list->n_accounts == 1 &&
+	     strcmp(binding_or_empty(list->accounts[0]->binding)->entry, c->name) == 0))
+		check_next_row(c, a);
+	else
+		name_vacate(a, c->name, on_vacated, c);
+}
+
+/* Every user of a directory has such a row, so the check must not load the account. */
+static void check_entry_row(struct row_check *c, struct ask *a, Tm__NameRow *row)
+{
+	Tm__Read *read = ask_read(a, NULL, TM__READ__WHAT_ACCOUNTS);
+
+	read->partition = router_partition(front_router(sweep_front(c->sweep)), row->key).v;
+	read->accounts->keys = &row->key;
+	read->accounts->n_keys = 1;
+	read->accounts->may_lag = true;
+	ask_send_read(a, on_bound_account, c);
+}
+
 static void on_rows(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct row_check *c = data;
@@ -178,12 +224,16 @@ static void check_next_row(struct row_check *c, struct ask *a)
 
 	while (c->checked < c->page->n_entries) {
 		const Tm__DirectoryEntry *entry = c->page->entries[c->checked++];
-		const Tm__NameRow *row = entry->row->name;
+		Tm__NameRow *row = entry->row->name;
 
 		if (row == NULL || name_row_is_alias(row) || row->created > before)
 			continue;
 		c->name = entry->key + strlen(NAME_PREFIX);
-		name_read(a, &(struct name_query){ .name = c->name }, on_pointed_account, c);
+		if (binding_is_entry_id(c->name))
+			check_entry_row(c, a, row);
+		else
+			name_read(a, &(struct name_query){ .name = c->name }, on_pointed_account,
+				  c);
 		return;
 	}
 	if (c->page->more)

@@ -6,7 +6,8 @@
 
 #include "server/jobs/sweep.h"
 
-/* Writes the missing rows of renamed accounts, and refreshes the members of their former names. */
+/* Writes the missing rows of renamed and bound accounts, and refreshes the members of former
+ * names. */
 struct sweep *name_sweep_new(struct front *f, unsigned seconds);
 /* Deletes the rows that point to an account that does not answer to the name. */
 struct sweep *stale_name_sweep_new(struct front *f, unsigned seconds);

@@ -100,6 +100,7 @@ enum feature {
 	FEATURE_AUDIT_REPLACING = 11,    /* an audit entry that is replaced counts only once */
 
 	FEATURE_BAD_LINKS = 12,   /* nodes report bad links and slowness, which leaders avoid */
+	FEATURE_BINDING = 12,     /* accounts are bound to LDAP entries, and record departures */
 	FEATURE_SET_ASIDE = 12,   /* the operator can set a node aside */
 	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
 	FEATURE_DISKS = 12,       /* nodes report their disks, and can have weights */

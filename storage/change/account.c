@@ -421,6 +421,8 @@ uint64_t account_credentials(const Tm__AccountRow *row)
 		h = XXH64(row->current_name, strlen(row->current_name), h);
 	if (row->secured != 0)
 		h = XXH64(&row->secured, sizeof(row->secured), h);
+	if (row->binding != NULL && row->binding->departures != 0)
+		h = XXH64("departed", strlen("departed"), h + row->binding->departures);
 	if (row->names != 0)
 		h = XXH64(&row->names, sizeof(row->names), h);
 	return h == 0 ? 1 : h;

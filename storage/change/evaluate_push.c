@@ -1,5 +1,6 @@
 #include "storage/change/evaluate_push.h"
 
+#include "storage/base/account_binding.h"
 #include "storage/base/expiry_clock.h"
 #include "storage/base/fair.h"
 #include "storage/change/directory.h"
@@ -132,7 +133,8 @@ static bool subscription_fits(const Tm__PushRow *row, const Tm__PushSubscription
 
 static bool may_have_subscriptions(const Tm__AccountRow *row)
 {
-	return !logins_are_refused(row) && logins_scope_allows(row->scope, false);
+	return !logins_are_refused(row) && !binding_has_departed(row->binding) &&
+	       logins_scope_allows(row->scope, false);
 }
 
 static Tm__Outcome create_subscription(struct evaluation *e, const struct account *a,

@@ -54,6 +54,7 @@ enum evaluated evaluate_restore_account(struct evaluation *e, const Tm__RestoreA
 	if (a == NULL)
 		return rc;
 	if (!eval_knows(e, FEATURE_RESTORE_SETTINGS) || op->row == NULL ||
+	    (op->row->binding != NULL && !eval_knows(e, FEATURE_BINDING)) ||
 	    (op->row->provider_link != NULL && !eval_knows(e, FEATURE_OPENID)))
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	if (!a->row->restoring || strcmp(a->row->origin, op->row->origin) != 0)

@@ -5,6 +5,7 @@
 #include "storage/base/right_bits.h"
 #include "storage/change/directory.h"
 #include "storage/change/evaluate_audit.h"
+#include "storage/change/evaluate_binding.h"
 #include "storage/change/evaluate_console.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
@@ -76,6 +77,13 @@ static bool account_change_frees_space(const Tm__ChangeAccount *op)
 	       (op->set_keep_deleted && op->keep_deleted == 1);
 }
 
+/* A full disk must not keep a leaver's sessions open. */
+static bool reports_departure(const Tm__ChangeBinding *op)
+{
+	return op->disabled == TM__CHANGE_BINDING__VERDICT__APPLIES ||
+	       op->removed == TM__CHANGE_BINDING__VERDICT__APPLIES;
+}
+
 /* The operator must be able to suspend or delete the domain that fills the disk. */
 static bool domain_change_frees_space(const Tm__ChangeDomain *op)
 {
@@ -98,6 +106,13 @@ static struct op_format account_change_format(const Tm__Op *op)
 	if (op->change_account->secure || op->change_account->block_pauses)
 		return PREFERS(FEATURE_PAUSES);
 	return NO_FORMAT;
+}
+
+static struct op_format account_restore_format(const Tm__Op *op)
+{
+	if (op->restore_account->row != NULL && op->restore_account->row->binding != NULL)
+		return NEEDS(FEATURE_BINDING);
+	return NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES);
 }
 
 bool op_changes_standby_row(const Tm__Op *op)
@@ -184,8 +199,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_create_account(e, op->create_account)) \
 	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, account_change_frees_space(op->change_account), \
 	  NO_STEP, account_change_format(op), evaluate_change_account(e, op->change_account)) \
-	X(RESTORE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
-	  NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES), \
+	X(RESTORE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, account_restore_format(op), \
 	  evaluate_restore_account(e, op->restore_account)) \
 	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
 	  NO_FORMAT, evaluate_change_names(e, op->change_names)) \
@@ -206,6 +220,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, NO_FORMAT, evaluate_follow_account(e)) \
 	X(NOTE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_note_account(e, op->note_account)) \
+	X(CHANGE_BINDING, OP_OWNER_ONLY, false, reports_departure(op->change_binding), NO_STEP, \
+	  NEEDS(FEATURE_BINDING), evaluate_change_binding(e, op->change_binding)) \
 	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_set_quota(e, op->set_quota)) \
 	X(COUNT_RECIPIENTS, OP_OWNER_ONLY, false, op->count_recipients->reset, NO_STEP, \

@@ -2,6 +2,7 @@
  * its own, from a snapshot of its own: an account that comes or goes meanwhile is in the list or
  * not. Or one account that is in a group, those with whom something may be shared, those that are
  * not settled. */
+#include "storage/base/account_binding.h"
 #include "storage/base/account_filter.h"
 #include "storage/base/account_row.h"
 #include "storage/base/clock.h"
@@ -99,7 +100,9 @@ static bool is_keeping_right(const struct accounts_reader *r, const Tm__AccountR
 static bool is_wanted(const struct accounts_reader *r, const Tm__AccountRow *row)
 {
 	return (row->name[0] != '/' || r->shares) && strcmp(row->name, r->after) > 0 &&
-	       !(r->unsettled && row->settled) && !(r->renamed && row->current_name[0] == '\0') &&
+	       !(r->unsettled && row->settled) &&
+	       !(r->renamed && row->current_name[0] == '\0' && !account_is_bound(row)) &&
+	       (!r->request->external || account_is_external(row)) &&
 	       (r->keep_deleted == 0 || !is_keeping_right(r, row)) &&
 	       account_filter_selects_role(r->request, row->role) &&
 	       (r->group == NULL || row_in_group(row, r->group)) &&
@@ -162,6 +165,10 @@ static int take_account(void *data, const Tm__AccountRow *row)
 	a->keep_deleted = row->keep_deleted;
 	a->has_kept = row->has_kept;
 	a->last_login = row->last_login;
+	if (row->binding != NULL) {
+		a->binding = arena_copy_message(&r->arena, &row->binding->base);
+		r->more_bytes += tm__binding__get_packed_size(row->binding);
+	}
 	a->blocked = arena_strdup(&r->arena, span_str(row->blocked));
 	a->networks = arena_alloc(&r->arena, (row->n_networks + 1) * sizeof(*a->networks));
 	for (size_t i = 0; i < row->n_networks; i++)

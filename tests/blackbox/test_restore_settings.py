@@ -53,7 +53,7 @@ REPORTED = {"DirectoryRow": "token push"}
 # These are compared, but in another form, or no request of this test sets them.
 COMPARED = {
     "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain paused block_pauses "
-                  "disabled_elsewhere provider_link",
+                  "disabled_elsewhere binding provider_link",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}
 # The routes of protocol 10 record their own times and authors.

@@ -607,6 +607,14 @@ static const Tm__OpResult *restore_account_op(void)
 	return op(TM__OP__WHAT_RESTORE_ACCOUNT, &restore);
 }
 
+static const Tm__OpResult *change_binding_op(void)
+{
+	Tm__ChangeBinding c = TM__CHANGE_BINDING__INIT;
+
+	c.action = TM__CHANGE_BINDING__ACTION__DETACH;
+	return op(TM__OP__WHAT_CHANGE_BINDING, &c);
+}
+
 static const Tm__OpResult *change_factor_op(void)
 {
 	uint8_t secret[TOTP_SECRET_BYTES] = { 0 };
@@ -744,6 +752,7 @@ static const struct line {
 	{ TM__OP__WHAT_CHANGE_DOMAIN, change_domain_op, NONE },
 	{ TM__OP__WHAT_RESERVE_MEMBER, reserve_member_op, NONE },
 	{ TM__OP__WHAT_CONFIRM_MEMBER, confirm_member_op, NONE },
+	{ TM__OP__WHAT_CHANGE_BINDING, change_binding_op, NONE },
 	{ TM__OP__WHAT_PUT_NAME, put_name_op, NONE },
 	{ TM__OP__WHAT_CHANGE_FACTOR, change_factor_op, NONE },
 	{ TM__OP__WHAT_CHANGE_PROVIDER_LINK, change_provider_link_op, NONE },

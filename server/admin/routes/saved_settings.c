@@ -11,6 +11,7 @@
 #include "server/admin/routes/key_request.h"
 #include "server/admin/sender_audit.h"
 #include "server/auth/password_hash.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/limits.h"
 #include "storage/base/name_style.h"
@@ -55,7 +56,8 @@ static bool has_valid_settings(Tm__AccountRow *row, struct arena *a)
 	bool is_valid = access_json_take(access, a, &unused) &&
 			account_groups_take(groups, a, row) &&
 			keep_json_take(days, &row->keep_deleted) && row->names <= NAME_STYLES &&
-			scope_name(row->scope) != NULL;
+			scope_name(row->scope) != NULL &&
+			(!account_is_bound(row) || binding_is_entry_id(row->binding->entry));
 
 	json_decref(access);
 	json_decref(groups);
