@@ -327,6 +327,21 @@ def test_an_expired_subscription_gets_nothing(site):
     assert device.requests.empty() and device.ids() == [witness.id]
 
 
+@pytest.mark.ci
+def test_a_jump_of_the_clock_ends_no_subscription(own_site, tmp_path):
+    site, clock = own_site, erasure.Clock(tmp_path)
+    site.server.env.update(clock.env)
+    user = site.user()
+    old = new_device(site, user).subscribe()
+    clock.set_ahead(8)
+    erasure.restart(site.server)
+    new = new_device(site, user)
+    new.create()
+    wait_until(lambda: not new.requests.empty())  # The pusher has checked all subscriptions.
+    clock.set_ahead(0)
+    assert sorted(stored(user)) == sorted([old.id, new.id])
+
+
 def test_a_new_vapid_key_ends_the_subscriptions(site):
     user = site.user()
     old = new_device(site, user).subscribe()

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from lib import imapc
+from lib.erasure import Clock, restart
 from lib.mails import simple_mail
 from lib.server import ROOT, Server, binary
 from lib.waiting import wait_until
@@ -121,6 +122,18 @@ def test_a_reinstalled_machine_neither_prunes_nor_hides_the_real_backup(machine)
     m.offsite("restore", "--to", restored, "--cluster", m.cluster)
     assert m.has_plain_text("restored") and not m.has_plain_text("repository")
     m.run(ROOT + "/ops/backup", "--check", "--to", restored)
+
+
+@pytest.mark.ci
+def test_a_jump_of_the_clock_deletes_no_snapshot(machine):
+    m, clock = machine, Clock(machine.folder)
+    m.server.env.update(clock.env)
+    m.env.update(clock.env)
+    restart(m.server)
+    m.copy()
+    clock.set_ahead(40)
+    m.backup()
+    assert m.copy("--keep", "14")["removed"] == 0 and m.snapshots() == 2
 
 
 @pytest.mark.ci
