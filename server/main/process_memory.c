@@ -23,18 +23,25 @@ static uint64_t limit_in_file(const char *root, const char *group, const char *n
 	return bytes;
 }
 
-/* The limit of each ancestor applies too. Shortens `group`, which begins with a slash. */
-static uint64_t limit_of_group(const char *root, char *group, const char *name)
+/* Above memory.high, the kernel throttles the process. The limits of each ancestor apply too.
+ * Shortens `group`, which begins with a slash. */
+static uint64_t limit_of_group(const char *root, char *group)
 {
-	uint64_t bytes = limit_in_file(root, group, name);
+	static const char *const files[] = { "memory.max", "memory.high", "memory.limit_in_bytes" };
+	uint64_t bytes = UINT64_MAX;
 
-	for (char *slash; (slash = strrchr(group, '/')) != NULL;) {
+	for (;;) {
+		for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
+			uint64_t limit = limit_in_file(root, group, files[i]);
+
+			bytes = MIN(bytes, limit);
+		}
+		char *slash = strrchr(group, '/');
+
+		if (slash == NULL)
+			return bytes;
 		*slash = '\0';
-		uint64_t above = limit_in_file(root, group, name);
-
-		bytes = MIN(bytes, above);
 	}
-	return bytes;
 }
 
 /* A line of /proc/self/cgroup is "0::GROUP" in version 2, and "N:memory:GROUP" in version 1. */
@@ -52,11 +59,9 @@ static uint64_t cgroup_limit(void)
 		uint64_t limit = UINT64_MAX;
 
 		if (g_str_has_prefix(*line, "0::"))
-			limit = limit_of_group("/sys/fs/cgroup", *line + strlen("0::"),
-					       "memory.max");
+			limit = limit_of_group("/sys/fs/cgroup", *line + strlen("0::"));
 		else if (old != NULL)
-			limit = limit_of_group("/sys/fs/cgroup/memory", old + strlen(":memory:"),
-					       "memory.limit_in_bytes");
+			limit = limit_of_group("/sys/fs/cgroup/memory", old + strlen(":memory:"));
 		bytes = MIN(bytes, limit);
 	}
 	g_strfreev(lines);
@@ -64,9 +69,23 @@ static uint64_t cgroup_limit(void)
 	return bytes;
 }
 
+/* In an LXC container, only /proc/meminfo shows the container's memory instead of the host's. */
+static uint64_t machine_bytes(void)
+{
+	uint64_t host = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+	uint64_t shown = 0;
+	char *text = NULL;
+
+	if (g_file_get_contents("/proc/meminfo", &text, NULL, NULL) &&
+	    g_str_has_prefix(text, "MemTotal:"))
+		shown = g_ascii_strtoull(text + strlen("MemTotal:"), NULL, 10) * 1024;
+	g_free(text);
+	return shown == 0 ? host : MIN(shown, host);
+}
+
 uint64_t process_memory_max_bytes(void)
 {
-	uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+	uint64_t machine = machine_bytes();
 	uint64_t bytes = cgroup_limit();
 	struct rlimit l;
 

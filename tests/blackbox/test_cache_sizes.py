@@ -2,6 +2,7 @@
 import os
 import re
 import resource
+import subprocess
 
 import pytest
 
@@ -44,6 +45,20 @@ def test_the_store_gets_the_files_that_clients_leave(connections: int, more_file
     assert " max_open_files=%d\n" % sizes["open_files"] in options
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     assert 32 << 20 <= sizes["pages_bytes"] == sizes["block_cache_bytes"] <= memory // 8
+
+
+@pytest.mark.parametrize("mounts", [
+    "echo 'MemTotal:  2097152 kB' >{0}/meminfo; mount --bind {0}/meminfo /proc/meminfo",
+    "echo 0::/a/b >{0}/cgroup; mount --bind {0}/cgroup /proc/$$/cgroup; mkdir {0}/a; "
+    "echo 2147483648 >{0}/a/memory.high; mount --bind {0} /sys/fs/cgroup"],
+    ids=["meminfo", "memory.high"])
+def test_the_caches_fit_into_a_container(mounts, tmp_path, monkeypatch):
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
+        pytest.skip("no mount namespaces here")
+    command, script = LimitedServer.command, mounts.format(tmp_path) + '; exec "$@"'
+    monkeypatch.setattr(LimitedServer, "command", lambda server: [
+        "unshare", "--mount", "sh", "-ec", script, "sh", *command(server)])
+    assert chosen_sizes(AUTO, 4096)[0]["block_cache_bytes"] <= (2 << 30) // 8
 
 
 def test_an_existing_configuration_keeps_its_sizes() -> None:

@@ -63,6 +63,10 @@ def test_the_connection_limit_knows_the_container_and_the_unit(tmp_path: Path) -
     assert connection_limit.machine_memory(tmp_path) > 4096
     (tmp_path / "memory.max").write_text("4096\n")
     assert connection_limit.machine_memory(tmp_path) == 4096
+    (tmp_path / "memory.high").write_text("2048\n")
+    assert connection_limit.machine_memory(tmp_path) == 2048
+    (tmp_path / "meminfo").write_text("MemTotal:        1 kB\n")
+    assert connection_limit.machine_memory(tmp_path, tmp_path / "meminfo") == 1024
     unit = Path(ROOT, "ops/systemd/tidemarkd.service").read_text()
     assert "\nLimitNOFILE=%d\n" % connection_limit.SERVICE_FILES in unit
 

@@ -14,11 +14,14 @@ RESERVED_FILES = 16384
 STORE_PART = 8  # of the limit, which memory.open-files gets in addition
 
 
-def machine_memory(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
+def machine_memory(cgroups: Path = Path("/sys/fs/cgroup"),
+                   meminfo: Path = Path("/proc/meminfo")) -> int:
     """Returns the bytes of the machine or container. The server will not run in this command's
     cgroup, so only the limit of the root applies."""
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    for name in "memory.max", "memory/memory.limit_in_bytes":
+    with suppress(OSError, ValueError, IndexError):  # In an LXC container, it shows less.
+        memory = min(memory, int(meminfo.read_text().partition("MemTotal:")[2].split()[0]) * 1024)
+    for name in "memory.max", "memory.high", "memory/memory.limit_in_bytes":
         with suppress(OSError, ValueError):
             memory = min(memory, int((cgroups / name).read_text()))
     return memory
