@@ -29,13 +29,14 @@ void autoconfig_get(struct http_session *s)
 	size_t count = config_client_servers(c, servers);
 	struct buf xml = { 0 };
 
-	buf_puts(&xml, XML_DECLARATION "<clientConfig version=\"1.1\">\n"
-				       "  <emailProvider id=\"%EMAILDOMAIN%\">\n"
-				       "    <domain>%EMAILDOMAIN%</domain>\n");
+	buf_puts(&xml, XML_DECLARATION "<clientConfig version=\"1.1\">\n");
+	/* Thunderbird for Android rejects the file unless the id is a host name. */
 	xml_printf(&xml,
+		   "  <emailProvider id=\"%s\">\n"
+		   "    <domain>%%EMAILDOMAIN%%</domain>\n"
 		   "    <displayName>%s</displayName>\n"
 		   "    <displayShortName>%s</displayShortName>\n",
-		   name, name);
+		   config_public_host(c), name, name);
 	for (size_t i = 0; i < count; i++)
 		put_autoconfig_server(&xml, &servers[i]);
 	buf_puts(&xml, "  </emailProvider>\n</clientConfig>\n");

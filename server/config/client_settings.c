@@ -20,9 +20,14 @@ const char *config_mta_host(const struct config *c)
 	return c->mta.hostname != NULL ? c->mta.hostname : config_public_host(c);
 }
 
-static unsigned first_port(const struct config_listens *on)
+unsigned config_public_port(const char *option, unsigned otherwise)
 {
-	return on->count == 0 ? 0 : on->at[0].port;
+	return option == NULL ? otherwise : (unsigned)g_ascii_strtoull(option, NULL, 10);
+}
+
+static unsigned client_port(const char *option, const struct config_listens *on)
+{
+	return config_public_port(option, on->count == 0 ? 0 : on->at[0].port);
 }
 
 size_t config_client_servers(const struct config *c,
@@ -30,10 +35,10 @@ size_t config_client_servers(const struct config *c,
 {
 	const char *host = config_public_host(c), *mta = config_mta_host(c);
 	const struct client_server all[CLIENT_SERVERS_MAX] = {
-		{ "imap", host, first_port(&c->imaps), "SSL" },
-		{ "imap", host, first_port(&c->imap), "STARTTLS" },
-		{ "pop3", host, first_port(&c->pop3s), "SSL" },
-		{ "pop3", host, first_port(&c->pop3), "STARTTLS" },
+		{ "imap", host, client_port(c->about.imaps_port, &c->imaps), "SSL" },
+		{ "imap", host, client_port(c->about.imap_port, &c->imap), "STARTTLS" },
+		{ "pop3", host, client_port(c->about.pop3s_port, &c->pop3s), "SSL" },
+		{ "pop3", host, client_port(c->about.pop3_port, &c->pop3), "STARTTLS" },
 		{ "smtp", mta, SUBMISSIONS_PORT, "SSL" },
 		{ "smtp", mta, SUBMISSION_PORT, "STARTTLS" },
 	};

@@ -20,6 +20,9 @@ struct client_pair {
 };
 
 const char *config_public_host(const struct config *c);
+/* Returns the value of an option such as about.imaps-port: 0 for "none", and `otherwise` if it is
+ * not set. */
+unsigned config_public_port(const char *option, unsigned otherwise);
 /* Returns push.contact or its default, for g_free(). */
 char *config_push_contact(const struct config *c);
 const char *config_mta_host(const struct config *c);

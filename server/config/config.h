@@ -184,6 +184,9 @@ struct config {
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;
 		const char *hostname; /* to which mail clients connect; NULL: `hostname` */
+		/* Read them with config_public_port(). */
+		const char *imap_port, *imaps_port, *pop3_port, *pop3s_port, *managesieve_port,
+			*jmap_port;
 	} about;
 
 	struct { /* brand.h; each may be NULL */
@@ -253,6 +256,7 @@ struct config {
 		uint64_t message_bytes;
 		uint64_t line_bytes; /* of an IMAP command after login */
 		uint64_t idle_ms;
+		uint64_t idle_notice_ms; /* 0: IDLE is silent */
 		uint64_t login_ms;
 	} limits;
 

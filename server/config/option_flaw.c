@@ -92,6 +92,11 @@ const char *option_port_flaw(struct span text)
 	return port == 0 || port > UINT16_MAX ? "is not a port" : NULL;
 }
 
+const char *option_public_port_flaw(struct span text)
+{
+	return span_eq(text, span_str("none")) ? NULL : option_port_flaw(text);
+}
+
 /* Passwords and tokens go there, or keys come from it; the log names it if nobody answers. */
 const char *option_service_flaw(struct span text)
 {

@@ -22,6 +22,7 @@ const char *option_logo_flaw(struct span text);
 const char *option_path_flaw(struct span text);
 const char *option_percent_flaw(struct span text);
 const char *option_port_flaw(struct span text);
+const char *option_public_port_flaw(struct span text);
 const char *option_relay_flaw(struct span text);
 const char *option_service_flaw(struct span text);
 const char *option_site_flaw(struct span text);

@@ -257,6 +257,12 @@ static const struct option rows[] = {
 	{ "limits.idle-time", OPTION_DURATION, AT(limits.idle_ms), .min = 1000, .max = 24 * 3600000,
 	  .preset = "31m",
 	  .doc = "Time after which an inactive session is closed (RFC 3501: at least 30m)." },
+	{ "limits.idle-notice", OPTION_DURATION, AT(limits.idle_notice_ms), .min = 1000,
+	  .max = 3600000, .zero_word = "never", .preset = "never", .reloadable = true,
+	  .doc = "Interval at which a client in IDLE gets an untagged OK, so that proxies and NAT "
+		 "keep its connection open. All connections from one address get it at the same "
+		 "moment, which spares a phone's battery. It does not restart limits.idle-time. "
+		 "Newly generated configurations set 2m." },
 	{ "proxy.networks", OPTION_NETWORKS, AT(proxy.networks), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Load balancers in front of this node. Each of their connections to a mail "

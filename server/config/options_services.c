@@ -7,6 +7,10 @@
 #include "storage/base/limits.h"
 #include "storage/base/resolve.h"
 
+#define PUBLIC_PORT \
+	.flaw = option_public_port_flaw, .allowed = "a port from 1 to 65535, or none", \
+	.reloadable = true
+
 static const char *const recipient_choices[] = { "any-domain", "whole-address", NULL };
 static const char *const over_quota_choices[] = { "refuse", "defer", NULL };
 static const char *const vacation_choices[] = { "empty", "account", NULL };
@@ -296,6 +300,22 @@ static const struct option rows[] = {
 	  .characters = LETTERS_AND_DIGITS "-.", .example = "mail.example.org", .reloadable = true,
 	  .doc = "The host name to which mail clients connect, for their automatic setup and "
 		 "`tidemark domain dns`. Defaults to the option hostname." },
+	{ "about.imaps-port", OPTION_STRING, AT(about.imaps_port), PUBLIC_PORT, .example = "993",
+	  .doc = "The port to which mail clients connect for IMAP over implicit TLS, if a "
+		 "container's port mapping or a proxy makes it differ from that of imaps.listen. "
+		 "It appears in their automatic setup, the console and `tidemark domain dns`. With "
+		 "`none`, they omit the service." },
+	{ "about.imap-port", OPTION_STRING, AT(about.imap_port), PUBLIC_PORT, .example = "143",
+	  .doc = "Like about.imaps-port, for IMAP with STARTTLS." },
+	{ "about.pop3s-port", OPTION_STRING, AT(about.pop3s_port), PUBLIC_PORT, .example = "995",
+	  .doc = "Like about.imaps-port, for POP3 over implicit TLS." },
+	{ "about.pop3-port", OPTION_STRING, AT(about.pop3_port), PUBLIC_PORT, .example = "110",
+	  .doc = "Like about.imaps-port, for POP3 with STLS." },
+	{ "about.managesieve-port", OPTION_STRING, AT(about.managesieve_port), PUBLIC_PORT,
+	  .example = "4190", .doc = "Like about.imaps-port, for ManageSieve." },
+	{ "about.jmap-port", OPTION_STRING, AT(about.jmap_port), PUBLIC_PORT, .example = "443",
+	  .doc = "Like about.imaps-port, for JMAP and the automatic setup over HTTPS. Without TLS "
+		 "on this node, the default is 443." },
 	{ "brand.name", OPTION_STRING, AT(brand.name), .max = BRAND_NAME_MAX_BYTES,
 	  .flaw = option_label_flaw, .example = "Example Mail", .reloadable = true,
 	  .doc = "The name of your mail service. Users see it in the web console, in their "

@@ -149,6 +149,11 @@ static uint64_t idle_time_left(const struct dialog *d)
 	return gone_ms < ms ? ms - gone_ms : 1;
 }
 
+bool dialog_is_overdue(const struct dialog *d)
+{
+	return idle_time_left(d) == 1;
+}
+
 /* A command may take minutes. A client that has shut its side may wait for the answer, or be gone;
  * if the buffer is full, it is not even known whether it has. */
 static bool may_be_gone(const struct dialog *d)

@@ -183,6 +183,9 @@ struct buf *dialog_out(struct dialog *d);
 struct arena *dialog_arena(struct dialog *d);
 /* Is the client there to hear it? */
 bool dialog_is_heard(const struct dialog *d);
+/* Returns true if the client has been inactive for too long. Output would now postpone the end,
+ * because a client with pending output counts as reading. */
+bool dialog_is_overdue(const struct dialog *d);
 /* Returns true if the client has closed at least its sending side. TCP does not reveal whether such
  * a client still reads, so a reply may be lost. */
 bool dialog_has_hung_up(const struct dialog *d);

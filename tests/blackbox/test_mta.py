@@ -1,6 +1,7 @@
 """The services for the MTA, the commands that print its configuration, and the autoconfig file.
 tests/clients/test_postfix.py and tests/cluster/test_mta.py use real MTAs."""
 import shutil
+import re
 import signal
 import socket
 from xml.etree import ElementTree
@@ -289,6 +290,24 @@ def test_autoconfig(s, path):
                 e.findtext("socketType")) for e in ElementTree.fromstring(body)[0] if e.get("type")]
     assert status == 200 and servers[0] == ("imap", "mail.example.org", s.ports["imaps"], "SSL")
     assert ("smtp", "smtp.example.org", 587, "STARTTLS") in servers
+    assert ElementTree.fromstring(body)[0].get("id") == "mail.example.org"
+
+
+def test_clients_are_sent_to_the_public_ports():
+    s = serve_mta(extra="about: {hostname: mail.example.org, imaps-port: 993, imap-port: none, "
+                        "pop3s-port: none, pop3-port: 110, jmap-port: 8443}\n").start()
+    try:
+        c = Jmap(s, "", "")
+        provider = ElementTree.fromstring(c.request("GET", "/mail/config-v1.1.xml")[2])[0]
+        c.http.close()
+        records = tidemark("domain", "dns", "example.org", "--config", s.config).stdout
+    finally:
+        s.remove()
+    assert [(e.get("type"), e.findtext("port")) for e in provider.iter("incomingServer")] == [
+        ("imap", "993"), ("pop3", "110")]
+    assert re.findall(r"_(\w+)\._tcp\S+\s+IN\s+SRV\s+\d+ 1 (\d+)", records) == [
+        ("imaps", "993"), ("pop3", "110"), ("jmap", "8443"), ("submissions", "465"),
+        ("submission", "587")]
 
 
 @pytest.fixture

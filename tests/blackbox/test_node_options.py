@@ -117,4 +117,5 @@ def test_a_new_configuration_has_the_better_defaults(tmp_path):
     config.begin(str(tmp_path))
     assert [config.value(option) for option in (
         "limits.command-length", "quota-warnings.percent", "users.follow-userdb",
-        "sieve.vacation-sender")] == ["2M", '["80", "95"]', "true", "empty"]
+        "sieve.vacation-sender", "limits.idle-notice")] == [
+            "2M", '["80", "95"]', "true", "empty", "2m"]

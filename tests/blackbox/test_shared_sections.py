@@ -72,7 +72,7 @@ def test_only_options_that_may_differ_do_so_after_a_join(tmp_path, sections):
                  "search.open-files", "search.compaction-threads")
         assert {option for option in differing if not option.startswith(local)} == {
             "limits.commands", "limits.traffic", "limits.command-length", "lmtp.announce-dsn",
-            "users.follow-userdb"}
+            "limits.idle-notice", "users.follow-userdb"}
 
 
 def test_own_values_stay_and_are_reported(tmp_path, capsys):

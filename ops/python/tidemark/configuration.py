@@ -25,7 +25,7 @@ auth: {min-password-length: 8, reject-weak-passwords: true, notify-owner: true,
        """ + WITHOUT_SCRAM + """}
 # Per account: commands per second, bytes per day. Per IMAP command: its length.
 # The number of connections was derived from this machine's memory and file limit.
-limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}
+limits: {commands: 2000, traffic: 200G, command-length: 2M, idle-notice: 2m, connections: %d}
 memory: {pages: auto, block-cache: auto, open-files: auto}
 scrub: {cpu-percent: auto}
 search: {cache: auto, open-files: auto, compaction-threads: auto}

@@ -10,12 +10,17 @@ enum { HTTPS_PORT = 443, TXT_STRING_MAX_BYTES = 255 };
 enum { SPF_LOOKUPS_MAX = 10 }; /* RFC 7208, section 4.6.4; also the limit on MX names */
 
 /* Returns 0 if the service is off, or reachable only from this machine. */
-static unsigned public_port(const struct config_listens *on)
+static unsigned reachable_port(const struct config_listens *on)
 {
 	for (size_t i = 0; i < on->count; i++)
 		if (!network_is_loopback(on->at[i].address))
 			return on->at[i].port;
 	return 0;
+}
+
+static unsigned public_port(const char *option, const struct config_listens *on)
+{
+	return config_public_port(option, reachable_port(on));
 }
 
 static const char *final_dot(const char *host)
@@ -137,21 +142,22 @@ static json_t *operator_records(const struct config *c, const char *domain,
 static void add_client_records(json_t *records, const struct config *c, const char *domain)
 {
 	const char *host = config_public_host(c), *mta = config_mta_host(c);
-	unsigned https = public_port(&c->jmap_tls);
+	unsigned https = reachable_port(&c->jmap_tls);
 
 	if (https == 0 &&
 	    c->jmap.count > 0) /* a reverse proxy is assumed to use the standard port */
 		https = HTTPS_PORT;
+	https = config_public_port(c->about.jmap_port, https);
 	const struct {
 		const char *name;
 		unsigned priority, port;
 		const char *host;
 	} services[] = {
-		{ "imaps", 0, public_port(&c->imaps), host },
-		{ "imap", 1, public_port(&c->imap), host },
-		{ "pop3s", 10, public_port(&c->pop3s), host },
-		{ "pop3", 11, public_port(&c->pop3), host },
-		{ "sieve", 0, public_port(&c->managesieve), host },
+		{ "imaps", 0, public_port(c->about.imaps_port, &c->imaps), host },
+		{ "imap", 1, public_port(c->about.imap_port, &c->imap), host },
+		{ "pop3s", 10, public_port(c->about.pop3s_port, &c->pop3s), host },
+		{ "pop3", 11, public_port(c->about.pop3_port, &c->pop3), host },
+		{ "sieve", 0, public_port(c->about.managesieve_port, &c->managesieve), host },
 		{ "jmap", 0, https, host },
 		/* Outlook uses only this port. Unlike a CNAME, the record needs no certificate. */
 		{ "autodiscover", 0, https == HTTPS_PORT ? https : 0, host },
