@@ -72,6 +72,11 @@ asks_for_help() {
 }
 help_if_asked() { if asks_for_help "$@"; then print_help && exit 0; fi; }
 
+need_linux() {
+	[[ $OSTYPE == linux* ]] ||
+		die "Tidemark needs Linux; on this machine, run it in a container (see docs/containers.md)"
+}
+
 # Where Python finds what the scripts are made of.
 PARTS=$ROOT/ops/python
 
@@ -159,15 +164,19 @@ debian_mirror() {
 
 # install_packages KIND...: install what is missing; quick if nothing is.
 install_packages() {
-	local missing=() p
+	local missing=() optional=() p
 	local have
 	has_apt || { check_without_apt "$@" && return; }
 	have=$(dpkg-query -W -f='${db:Status-Abbrev} ${Package}\n' 2>/dev/null |
 		awk '$1 == "ii" { print $2 }')
 	for p in $(packages "$@"); do
 		grep -qxF "${p%'?'}" <<<"$have" && continue
-		[[ $p != *'?' ]] || [ -n "$(apt_candidate "${p%'?'}")" ] || continue
-		missing+=("${p%'?'}")
+		if [[ $p == *'?' ]]; then optional+=("${p%'?'}"); else missing+=("$p"); fi
+	done
+	# On a fresh machine, apt knows no packages yet. A failure shows again in the installation.
+	[ ${#missing[@]} -eq 0 ] || [ ${#optional[@]} -eq 0 ] || apt_get update >/dev/null || true
+	for p in "${optional[@]}"; do
+		[ -z "$(apt_candidate "$p")" ] || missing+=("$p")
 	done
 	[ ${#missing[@]} -gt 0 ] || return 0
 	say "installing ${missing[*]}"

@@ -58,6 +58,23 @@ def test_installed_packages_leave_no_service(system, tmp_path, code):
         ["ssh.service"], [], ["K01dovecot"], []]
 
 
+@pytest.mark.parametrize("candidate, is_installed", [("1.0", True), ("(none)", False)])
+def test_a_package_that_the_release_lacks_is_optional(system, tmp_path, candidate, is_installed):
+    """As on a fresh machine, apt knows no package before its update."""
+    (tmp_path / "usr/sbin").mkdir(parents=True)
+    done = system("install_packages test", dpkg_query="", apt_get='echo "$@" >>calls',
+                  apt_cache='[ ! -e calls ] || echo "Candidate: %s"' % candidate)
+    calls = (tmp_path / "calls").read_text()
+    assert done.returncode == 0 and " python3-pytest " in calls, done.stderr
+    assert ("chromium-headless-shell" in calls) == is_installed
+
+
+def test_on_a_mac_the_start_points_to_the_container():
+    done = subprocess.run([ROOT + "/ops/run", "--data", "/dev/null/x"], capture_output=True,
+                          text=True, env=dict(os.environ, OSTYPE="darwin24"))
+    assert done.returncode == 1 and "needs Linux" in done.stderr and "containers.md" in done.stderr
+
+
 def test_a_downloaded_package_follows_apt(system, tmp_path):
     def refresh(version, download=": >x.deb"):
         r = system("refresh_package x out", dpkg_query="", apt_get=download,
