@@ -166,6 +166,9 @@ static const char *reason_of(unsigned long error)
 	if ((lib == ERR_LIB_PEM && reason == PEM_R_BAD_PASSWORD_READ) ||
 	    reason == ERR_R_INTERRUPTED_OR_CANCELLED)
 		return "is encrypted with a passphrase, which is not supported";
+	if (lib == ERR_LIB_PEM && reason == PEM_R_BAD_END_LINE)
+		return "an END line is missing or damaged; if you have joined files, put a line "
+		       "break between them";
 	if (lib == ERR_LIB_SSL && reason == SSL_R_NO_CERTIFICATE_ASSIGNED) /* RSA and EC */
 		return "does not belong to the certificate";
 	return ERR_reason_error_string(error);

@@ -14,7 +14,7 @@ const char *tls_bundle_parse(struct span certificates, struct span key, struct t
 	*ret = (struct tls_bundle){ .chain = sk_X509_new_null() };
 	while ((next = PEM_read_bio_X509(in, NULL, NULL, passphrase)) != NULL)
 		(void)sk_X509_push(ret->chain, next);
-	bool is_intact = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+	int reason = ERR_GET_REASON(ERR_peek_last_error());
 
 	(void)BIO_free(in);
 	ret->leaf = sk_X509_shift(ret->chain);
@@ -23,7 +23,10 @@ const char *tls_bundle_parse(struct span certificates, struct span key, struct t
 	(void)BIO_free(in);
 	const char *mistake = NULL;
 
-	if (ret->leaf == NULL || !is_intact)
+	if (reason == PEM_R_BAD_END_LINE)
+		mistake = "an END line of the certificates is missing or damaged; if you have "
+			  "joined files, put a line break between them";
+	else if (ret->leaf == NULL || reason != PEM_R_NO_START_LINE)
 		mistake = "the certificate is not in PEM format, or is damaged";
 	else if (ret->key == NULL)
 		mistake = "the private key is not in PEM format, or has a passphrase";

@@ -29,6 +29,7 @@ def folder(tmp_path_factory):
             cwd=str(d))
     openssl("genrsa", "-out", "rsa.key", "2048", cwd=str(d))
     (d / "words.pem").write_text("hello\n")
+    (d / "joined.pem").write_text((d / "a.pem").read_text().strip() + (d / "ca.pem").read_text())
     for name in "a.pem", "old.pem":
         (d / name).write_text((d / name).read_text() + (d / "ca.pem").read_text())
     return d
@@ -51,6 +52,8 @@ def check(folder, tls):
     ("none.pem", "a.key", 1,
      "5:20: tls.certificates: certificate none.pem: No such file or directory"),
     ("words.pem", "a.key", 1, "5:20: tls.certificates: certificate words.pem: no PEM data found"),
+    ("joined.pem", "a.key", 1, "5:20: tls.certificates: certificate joined.pem: an END line is "
+     "missing or damaged; if you have joined files, put a line break between them"),
     ("a.pem", "words.pem", 1, "6:12: tls.certificates: key words.pem: no PEM data found"),
     ("a.pem", "locked.key", 1, "6:12: tls.certificates: key locked.key: is encrypted with a "
                                "passphrase, which is not supported"),
