@@ -90,13 +90,16 @@ static const char *why_not_serving(void *data)
 static void tell_status(void *data, struct buf *out)
 {
 	const struct server *s = data;
+	json_t *status = json_pack(
+		"{sI ss sI sI sI sb}", "node", (json_int_t)s->node->db->identity.node, "cluster",
+		s->node->db->identity.cluster, "partitions", (json_int_t)s->node->partition_count,
+		"recovered", (json_int_t)atomic_load(&s->node->settled), "stopped",
+		(json_int_t)atomic_load(&s->node->stopped), "ready", why_not_ready(data) == NULL);
+	char *text = json_dumps(server_add_imap(s, status), JSON_COMPACT);
 
-	buf_printf(out,
-		   "{\"node\":%u,\"cluster\":\"%s\",\"partitions\":%u,\"recovered\":%u,"
-		   "\"stopped\":%u,\"ready\":%s}",
-		   s->node->db->identity.node, s->node->db->identity.cluster,
-		   s->node->partition_count, atomic_load(&s->node->settled),
-		   atomic_load(&s->node->stopped), why_not_ready(data) == NULL ? "true" : "false");
+	buf_puts(out, text);
+	free(text);
+	json_decref(status);
 }
 
 /* Returns true if something other than `tidemark node` starts this node, usually in a container. */

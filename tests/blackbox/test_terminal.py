@@ -17,6 +17,7 @@ from lib.ports import free_ports
 from lib.server import ROOT, binary
 from lib.standbys import LISTEN
 from lib.terminals import in_terminal, tidemark_in_terminal
+from tidemark import messages
 from tidemark.account import busy
 from tidemark.cli.table import commands, load
 
@@ -76,6 +77,7 @@ account names ann -> INBOX.Lists.C (set for this account)
 account keep-deleted ann 3 -> Changed
 account keep-deleted ann -> for 3 days
 account quota ann --storage 5G -> 5.0 GB  set for this account
+account quota ann 6G -> 6.0 GB  set for this account
 account quota ann --clear -> the server's default
 account quota ann -> mailboxes
 account limits ann --commands 2000 -> 2,000
@@ -112,7 +114,7 @@ account forward joe --off -> does not forward
 trace joe -> INBOX
 export joe --to maildir:{0}/exported/%u -> Copied 1 new message
 import joe --from maildir:{0}/exported/%u --dry-run -> dry run
-account add eve --no-password -> Created
+account create eve --no-password -> Created
 import eve --from maildir:{0}/exported/joe -> Tidemark has
 backup --to backup --check -> complete and undamaged
 offsite init -> Created the repository
@@ -315,6 +317,55 @@ def test_only_a_terminal_must_confirm_a_deletion(server, account, run_account):
     for how in {"typed": "yes\n"}, {"stdin": os.devnull}, {"stdout": os.devnull}:
         assert run_account("delete", **how)[1] == 0 and not exists()
         server.admin.add(account.name, account.password)
+
+
+@pytest.mark.parametrize("place", [{"extra": "partitions: 1\n"}], indirect=True, ids=[""])
+def test_a_shorter_retention_must_be_confirmed_if_it_destroys_mail(place):
+    def keep_deleted(*words, **how):
+        return tidemark_in_terminal("account", "keep-deleted", "joe", *words, "--admin",
+                                    "127.0.0.1:%d" % place.server.ports["admin"], **how)
+
+    assert keep_deleted("9")[1] == 0
+    with place.client() as c:
+        append(c, ["one", "two"])
+        expunge(c, "1:2")
+    for days, which in ("0", "all of them"), ("3", "exceed 3 days"), ("default", "default period"):
+        shown, code = keep_deleted(days, typed="no\n")
+        assert code == 1 and "2 recoverable messages" in shown and which in shown, shown
+    assert "for 9 days" in keep_deleted()[0]
+    assert [keep_deleted("10")[1], keep_deleted("8", "--yes")[1],
+            keep_deleted("7", stdin=os.devnull)[1], keep_deleted("0", typed="yes\n")[1]] == [0] * 4
+
+
+def test_deleting_a_domain_states_how_much_mail_it_has(server):
+    server.admin.checked("POST", "/domains", {"name": "doomed.example"})
+    for typed, expected in ("\n", 1), ("doomed.example\n", 0):
+        shown, code = tidemark_in_terminal("domain", "delete", "doomed.example", "--admin",
+                                           "127.0.0.1:%d" % server.ports["admin"], typed=typed)
+        assert code == expected and "0 accounts with 0 messages" in shown, shown
+
+
+def test_a_terminal_asks_for_a_new_password_twice(monkeypatch):
+    answers = iter(["plum", "plum", "plum", "plun"])
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("getpass.getpass", lambda *_: next(answers))
+    assert messages.read_new_password("password") == "plum"
+    with pytest.raises(messages.Usage, match="differ"):
+        messages.read_new_password("password")
+
+
+@pytest.mark.parametrize("place", [{"extra": "partitions: 1\n"}], indirect=True, ids=[""])
+def test_commands_find_the_imap_port_of_the_server_at_admin(place, tmp_path):
+    admin = "--admin", "127.0.0.1:%d" % place.server.ports["admin"]
+    with place.client() as c:
+        append(c, ["deleted"])
+        assert tidemark_in_terminal("backup", "--to", tmp_path, *admin)[1] == 0
+        expunge(c, "1")
+    undelete = "undelete", "joe", "--from", tmp_path, *admin
+    shown, code = tidemark_in_terminal(*undelete, "--server", "127.0.0.1:%d" % free_ports(1)[0])
+    assert code == 1 and "Connection refused" in shown and "Errno" not in shown, shown
+    assert_text(list(undelete), "recovered 1")
+    assert tidemark_in_terminal("scrub", "status", *admin)[1] == 0
 
 
 def test_a_run_of_the_load_generator_is_one_line_of_text(tmp_path, monkeypatch):

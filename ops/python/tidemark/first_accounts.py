@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 from tidemark.admin import Admin, Refused, path_part
-from tidemark.messages import Usage, read_secret, warn_secret_shown
+from tidemark.messages import Usage, read_new_password, warn_secret_shown
 
 Account = tuple[str, str]  # name and password
 
@@ -15,7 +15,7 @@ def account(_: str, value: str) -> Account:
     if not name or colon and not password:
         raise Usage("--account: invalid value for account '%s'; use NAME or NAME:PASSWORD" % name)
     if not colon:
-        return name, read_secret("password for " + name)
+        return name, read_new_password("password for " + name)
     if (name, password) != DEMO:
         warn_secret_shown("the password of " + name)
     return name, password

@@ -116,6 +116,14 @@ def read_secret(what: str) -> str:
     return secret
 
 
+def read_new_password(what: str) -> str:
+    """Is like read_secret(), but a terminal asks twice."""
+    password = read_secret(what)
+    if sys.stdin.isatty() and read_secret("the same password again") != password:
+        raise Usage("the two passwords differ")
+    return password
+
+
 def agrees(question: str) -> bool:
     """Asks on the terminal, which stdin must be."""
     print(question + " [yes/no]: ", end="", file=sys.stderr, flush=True)

@@ -6,7 +6,7 @@ import json
 import sys
 from typing import Any, Callable, Union
 
-from tidemark.messages import as_called, print_json
+from tidemark.messages import Trouble, agrees, as_called, print_json
 from tidemark.terminal import Terminal, clean, clean_json
 
 # A sentence, or a function that turns the result into lines and cleans what it takes from it.
@@ -28,6 +28,13 @@ def wants_text() -> bool:
 def is_interactive() -> bool:
     """Returns false in a script, which redirects stdin or stdout."""
     return sys.stdin.isatty() and sys.stdout.isatty()
+
+
+def confirm_deletion(is_confirmed: bool, question: Callable[[], str]) -> None:
+    """Asks in a terminal, and raises Trouble unless the user agrees. An empty question means that
+    nothing would be lost."""
+    if is_interactive() and not is_confirmed and (text := question()) and not agrees(text):
+        raise Trouble("nothing was deleted")
 
 
 def print_sentence(sentence: str) -> None:

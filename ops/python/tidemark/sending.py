@@ -35,7 +35,7 @@ def lines(terminal: Terminal, report: Json) -> list[str]:
            *terminal.table(["recipients of", "last hour", "last 24 hours", ""], rows)]
     if not report["smtp"]:
         out += terminal.folded("  ", "SMTP submission is neither counted nor limited. That needs "
-                               "sending.limit-smtp and a finalized cluster.")
+                               "sending.limit-smtp.")
     return out
 
 

@@ -136,7 +136,7 @@ static const struct operation operations[] = {
 	{ "GET", "/status", open_page_status, .roles = FOR_READ_ONLY, .is_public = true,
 	  .summary = "Get a short status summary of this node.",
 	  .answer = "node*:integer cluster*:string partitions*:integer recovered*:integer "
-		    "stopped*:integer ready*:boolean" },
+		    "stopped*:integer ready*:boolean imap:ImapListener" },
 	{ "GET", "/openapi.json", openapi_get, .roles = FOR_ALL_ROLES,
 	  .summary = "Get this OpenAPI description.", .answer = "" },
 	{ "GET", "/domains", domains_list, .roles = FOR_STAFF,

@@ -118,3 +118,17 @@ def deletion_question(quota: Json) -> str:
     return clean("Delete the account %s with %s (%s)?" % (
         quota["name"], counted(quota["messages"]["used"], "message", "messages"),
         mail_size(quota["storage"]["used"])))
+
+
+def retention_question(account: Json, setting: Json, days: int | str) -> str:
+    """Returns an empty string if the new retention period cannot destroy any message. The
+    configured one, for "default", is not known here."""
+    folder = next((f for f in account.get("folders", []) if f["deleted_mail"]), None)
+    may_shrink = setting["own"] if isinstance(days, str) else days < setting["days"]
+    if not folder or not folder["messages"] or not may_shrink:
+        return ""
+    which = ("all of them" if days == 0 else "those that exceed the default period"
+             if days == "default" else "those that exceed " + counted(int(days), "day", "days"))
+    return clean("%s has %s (%s). Destroy %s?" % (
+        account["name"], counted(folder["messages"], "recoverable message", "recoverable messages"),
+        mail_size(folder["bytes"]), which))

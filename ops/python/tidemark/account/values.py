@@ -13,7 +13,7 @@ from tidemark.sizes import parse_size
 
 Limit = Union[int, str, None]  # None: there is none; "default": that of the configuration
 
-SIZES = ("--storage", "--traffic")
+SIZES = ("SIZE", "--storage", "--traffic")
 ROLES = ("operator", "support", "domain-admin", "user")
 SCOPES = ("all", "send-only", "no-send")
 

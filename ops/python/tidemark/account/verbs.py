@@ -12,9 +12,9 @@ from tidemark.account_names import normal_name
 from tidemark.admin import Json, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain.hosted import warn_unless_hosted
-from tidemark.messages import (Trouble, Usage, agrees, print_json, read_secret, say,
+from tidemark.messages import (Usage, print_json, read_new_password, read_secret, say,
                                warn_secret_shown)
-from tidemark.output import Text, is_interactive, print_result
+from tidemark.output import Text, confirm_deletion, is_interactive, print_result
 from tidemark.terminal import Terminal, clean
 
 QUOTA = ("storage", "messages", "mailboxes")
@@ -74,7 +74,8 @@ class Account:
         if kind == "no_password":
             return {"password": None}
         if said.password is None:
-            return {kind: read_secret("%s for %s" % (kind, said.name))}
+            read = read_secret if kind == "hash" else read_new_password
+            return {kind: read("%s for %s" % (kind, said.name))}
         if not said.password:
             raise Usage("the password is empty")
         warn_secret_shown("the password")
@@ -111,7 +112,7 @@ class Account:
             warn_secret_shown("the password")
             body["password"] = self.said.password
         elif self.said.ask_password:
-            body["password"] = read_secret("new password for %s" % self.said.name)
+            body["password"] = read_new_password("new password for %s" % self.said.name)
         answer = self.admin.post(self.page + "/secure", body)
         self.report(answer, security.secured_lines(answer))
 
@@ -163,9 +164,8 @@ class Account:
                     "Released the name %s." % self.name, "released")
 
     def delete(self) -> None:
-        if is_interactive() and not self.said.yes and not agrees(
-                setting_text.deletion_question(self.admin.get(self.page + "/quota"))):
-            raise Trouble("nothing was deleted")
+        confirm_deletion(self.said.yes, lambda: setting_text.deletion_question(
+            self.admin.get(self.page + "/quota")))
         self.change("DELETE", self.page, None, "Deleted the account %s." % self.name, "deleted")
 
     def erase(self) -> None:
@@ -266,6 +266,8 @@ class Account:
         if days is None:
             self.show_setting(page, setting_text.keep_deleted)
         else:
+            confirm_deletion(self.said.yes, lambda: setting_text.retention_question(
+                self.admin.get(self.page), self.admin.get(page), days))
             self.change("PUT", page, {"days": None if days == "default" else days},
                         "Changed how long %s keeps deleted messages." % self.name)
 

@@ -18,8 +18,8 @@ from tidemark.backup.vault import Share, Vault, sync_directory
 from tidemark.backup.words import PLACE, time_text
 from tidemark.health_advice import CHECKS, Commands
 from tidemark.machine import Machine, data_says, read, write_for_server
-from tidemark.messages import Trouble, command_of, say
-from tidemark.output import REPORTED, print_result
+from tidemark.messages import Trouble, command_of, counted, say
+from tidemark.output import REPORTED, confirm_deletion, print_result
 from tidemark.terminal import clean
 
 DIRECTORIES_FILE = "backup-directories"  # in the data directory; one on each line, the newest last
@@ -158,7 +158,7 @@ def is_superseded(share: Share, vault: Vault, members: Membership) -> bool:
         bool(later) and present <= {run.node for run in later})
 
 
-def forget(vault: Vault, admin: Admin, name: str, is_forced: bool) -> int:
+def forget(vault: Vault, admin: Admin, name: str, is_forced: bool, is_confirmed: bool) -> int:
     vault.open()
     members, share = membership_of(admin), vault.share(name)
     names = [found.name for found in members.abandoned_in(vault)]
@@ -173,6 +173,8 @@ def forget(vault: Vault, admin: Admin, name: str, is_forced: bool) -> int:
                           "complete backup of a node that has replaced it; pass --force to "
                           "delete it" % share.path)
         count = len(share.times())
+        confirm_deletion(is_confirmed, lambda: clean("Delete %s in %s?" % (
+            counted(count, "backup", "backups"), share.path)))
         with suppress(FileNotFoundError):  # first, so that no restore finds a part of a backup
             shutil.rmtree(share.runs)
         sync_directory(share.path)

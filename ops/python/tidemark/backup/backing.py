@@ -226,7 +226,7 @@ def run(options: Given) -> int:
     if options.forget:
         if options.check or retention_of(options.keep):
             raise Usage("--forget excludes --check and --keep")
-        return forget(vault, Admin(options.admin), options.forget, options.force)
+        return forget(vault, Admin(options.admin), options.forget, options.force, options.yes)
     if options.force:
         raise Usage("--force needs --forget")
     return check(vault) if options.check else save(vault, Admin(options.admin),

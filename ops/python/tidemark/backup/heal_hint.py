@@ -9,20 +9,7 @@ from tidemark import admin
 from tidemark.backup.words import PLACE
 from tidemark.cli.common import IMAP_DEFAULT
 from tidemark.messages import command_of
-from tidemark.migrate.here import split_address
-
-
-def imap_address(listener: admin.Json | None, admin_at: str) -> str:
-    """Returns the value of --server for the node's IMAP listener. Earlier releases report none."""
-    if listener is None:
-        return IMAP_DEFAULT
-    host = listener["address"]
-    if host in ("0.0.0.0", "::") and admin_at.startswith("/"):
-        host = "::1" if host == "::" else "127.0.0.1"
-    elif host in ("0.0.0.0", "::"):
-        host = split_address(admin.address_of(admin_at).removeprefix(admin.TLS), 1080)[0]
-    return "%s%s:%d" % ("imaps://" * listener["tls"], "[%s]" % host if ":" in host else host,
-                        listener["port"])
+from tidemark.migrate.here import imap_address
 
 
 def restore_command(words: list[str], options: argparse.Namespace, report: admin.Json) -> str:

@@ -12,10 +12,12 @@ RUNNING_ADMIN = Option("--admin", "HOST:PORT", ADMIN_HELP % "is running", option
                        "")
 TOKEN = Option("--token", "FILE", """The file with an API token (see ops/token). From another
                machine, use it with the TLS port: --admin https://HOST:PORT.""", default="")
+YES = Option("--yes", "", """Do not ask for confirmation. The command asks only if stdin and stdout
+             are a terminal.""", yields=True)
 INSECURE = Option("--insecure", "", "Do not verify TLS certificates.")
 IMAP_DEFAULT = "127.0.0.1:143"
 IMAP_SERVER = Option("--server", "HOST:PORT", """The IMAP address of the running node (default:
-                     127.0.0.1:143).""", default=IMAP_DEFAULT)
+                     that of the node at --admin).""", default=IMAP_DEFAULT)
 TRIAL_DIRECTORY = "tidemark-data"  # of ops/run
 BACKUP_DIRECTORY = "/var/backups/tidemark"
 BACKUPS = Option("--from", "DIR", """The directory that ops/backup wrote (default:

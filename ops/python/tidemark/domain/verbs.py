@@ -13,6 +13,7 @@ from tidemark.cli.parser import Given
 from tidemark.domain import tables
 from tidemark.messages import Trouble, Usage, counted
 from tidemark.output import print_result
+from tidemark.terminal import mail_size
 from tidemark.progress import Progress
 
 POLL_SECONDS = 0.5
@@ -83,8 +84,11 @@ class Command:
     def delete(self) -> None:
         domain = self.admin.get(self.page)
         if not self.given.yes and sys.stdin.isatty() and domain["state"] != "deleting":
-            print("This deletes %s with all their mail. Type the domain's name to continue: "
-                  % counted(domain["accounts"], "account", "accounts"),
+            usage, = self.admin.get("/usage/domains?domain=" + path_part(self.name))["domains"]
+            print("This deletes %s with %s (%s). Type the domain's name to continue: "
+                  % (counted(domain["accounts"], "account", "accounts"),
+                     counted(usage["messages"], "message", "messages"),
+                     mail_size(usage["storage"])),
                   end="", file=sys.stderr, flush=True)
             if sys.stdin.readline().strip().lower() not in (domain["name"], domain["unicode_name"]):
                 raise Trouble("nothing was deleted")

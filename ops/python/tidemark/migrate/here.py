@@ -16,6 +16,7 @@ from tidemark.migrate.tidemark import MECHANISM, Tidemark
 from tidemark.migrate.usage import Usage
 from tidemark import admin
 from tidemark.account_names import normal_name
+from tidemark.cli.common import IMAP_DEFAULT
 from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
 from tidemark.list_rules import Rules
 from tidemark.messages import Trouble
@@ -93,8 +94,21 @@ def connect(address: str, insecure: bool) -> Imap:
     except ssl.SSLError as e:
         raise Refused("%s:%d" % (host, port), str(e)) from e
     except OSError as e:
-        raise Unreachable("%s:%d: %s" % (host, port, e)) from e
+        raise Unreachable("%s:%d: %s" % (host, port, e.strerror or e)) from e
     return imap
+
+
+def imap_address(listener: admin.Json | None, admin_at: str) -> str:
+    """Returns the value of --server for the node's IMAP listener. Earlier releases report none."""
+    if listener is None:
+        return IMAP_DEFAULT
+    host = listener["address"]
+    if host in ("0.0.0.0", "::") and admin_at.startswith("/"):
+        host = "::1" if host == "::" else "127.0.0.1"
+    elif host in ("0.0.0.0", "::"):
+        host = split_address(admin.address_of(admin_at).removeprefix(admin.TLS), 1080)[0]
+    return "%s%s:%d" % ("imaps://" * listener["tls"], "[%s]" % host if ":" in host else host,
+                        listener["port"])
 
 
 class Here:
@@ -104,8 +118,17 @@ class Here:
         if not options.admin.startswith("/"):
             split_address(admin.address_of(options.admin).removeprefix(admin.TLS), 1080)
         self.admin = Admin(options.admin, options.token or "")
-        self.server, self.insecure = options.server, options.insecure
-        self.options = options
+        self.options, self.insecure = options, options.insecure
+
+    @functools.cached_property
+    def server(self) -> str:
+        """The IMAP address. Without --server, it is that of the node behind --admin."""
+        given: str = self.options.server
+        if given != IMAP_DEFAULT or "server" in getattr(self.options, "passed", ()):
+            return given
+        listener = self.admin.get("/status").get("imap")
+        is_usual = listener and listener["port"] == 143 and self.options.admin == admin.usual()
+        return given if is_usual else imap_address(listener, self.options.admin)
 
     def account(self, name: str) -> Tidemark:
         return Tidemark(connect(self.server, self.insecure), name, self.admin.import_secret(name))

@@ -15,7 +15,7 @@ from tidemark.offsite.copying import copy
 from tidemark.offsite.restic import Restic
 from tidemark.offsite.series import Series, describe, find_series
 from tidemark.offsite.verifying import Needed, is_damaged_here
-from tidemark.output import REPORTED, print_result
+from tidemark.output import REPORTED, confirm_deletion, print_result
 from tidemark.terminal import Terminal, clean
 
 COLUMNS = ["CLUSTER", "NODE", "HOST", "OLDEST BACKUP", "NEWEST BACKUP", "SIZE", "SNAPSHOT",
@@ -86,7 +86,7 @@ def restore(restic: Restic, vault: Vault, cluster: str, snapshot: str) -> int:
     return 0 if is_whole else 1
 
 
-def forget(restic: Restic, newest: str, is_forced: bool) -> int:
+def forget(restic: Restic, newest: str, is_forced: bool, is_confirmed: bool) -> int:
     """Deletes the series with this newest snapshot, or without one the legacy snapshots."""
     series = find_series(restic)
     if newest:
@@ -100,8 +100,10 @@ def forget(restic: Restic, newest: str, is_forced: bool) -> int:
         show(restic, lost)
         raise Trouble("no other snapshot has the backups above, which may hold the only keys of "
                       "an object store; pass --force to delete them")
+    amount = counted(len(chosen), "snapshot", "snapshots")
+    confirm_deletion(is_confirmed or not chosen, lambda: "Delete %s?" % amount)
     restic.forget(chosen)
-    say("deleted " + counted(len(chosen), "snapshot", "snapshots"))
+    say("deleted " + amount)
     print_result({"removed": len(chosen)}, REPORTED)
     return 0
 
@@ -128,7 +130,7 @@ def run_restore(given: Given) -> int:
 def run_forget(given: Given) -> int:
     if given.legacy == bool(given.series):
         raise Usage("forget needs either --legacy or --series")
-    return forget(Restic(given.env), given.series, given.force)
+    return forget(Restic(given.env), given.series, given.force, given.yes)
 
 
 def call(verb: Run, given: Given) -> int:

@@ -22,7 +22,7 @@ from tidemark.node.leaving import forget_cluster, put_data_aside
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
-from tidemark.output import REPORTED, print_result
+from tidemark.output import REPORTED, confirm_deletion, print_result
 from tidemark.standby.report import moment, unreadable_lines
 
 ADDRESS_FILE = "standby-advertise"
@@ -153,8 +153,10 @@ def promote(given: Given) -> None:
         take_over(node, given, "force-promote" if given.force else "promote")
 
 
-def resync(_: Given) -> None:
+def resync(given: Given) -> None:
     with local_standby() as node:
+        confirm_deletion(given.yes, lambda: "Replace this standby's whole copy, including any mail "
+                                            "that only it still has?")
         run_stopped(node, "resync")
         node.start()
     say("the standby is copying all partitions again; see `ops/standby status`")

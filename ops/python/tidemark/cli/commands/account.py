@@ -3,7 +3,7 @@ from dataclasses import replace
 
 from tidemark import options
 from tidemark.account import values
-from tidemark.cli.common import RUNNING_ADMIN, TOKEN, list_options
+from tidemark.cli.common import RUNNING_ADMIN, TOKEN, YES, list_options
 from tidemark.cli.table import Command, Option, Verb, Word
 
 NAME = Word("NAME", "name", "the name of the account", options.nonempty)
@@ -44,7 +44,8 @@ RATES = (
 COMMAND = Command(
     "create, change, delete and list the accounts of a running server, and set their quotas",
     (Verb("add", "create an account", "account.verbs:Account.add",
-          PASSWORD_INPUT + " " + SPECIAL_LIMITS, (NAME,), SECRET + QUOTA + RATES, DONE % "added"),
+          PASSWORD_INPUT + " " + SPECIAL_LIMITS, (NAME,), SECRET + QUOTA + RATES, DONE % "added",
+          aliases=("create",)),
      Verb("passwd", "change an account's password", "account.verbs:Account.passwd",
           PASSWORD_INPUT, (NAME,), SECRET, CHANGED),
      Verb("secure", "lock out an intruder who has an account's password",
@@ -127,9 +128,8 @@ COMMAND = Command(
           (Word("OLD", "name", "the former name", options.nonempty),), json=DONE % "released"),
      Verb("delete", "delete an account and its mail", "account.verbs:Account.delete",
           """Removes an account and all of its mail. The nodes erase the data from their files
-          within the time erasure.deadline (30 days by default).""", (NAME,),
-          (Option("--yes", "", """Do not ask for confirmation. The command asks only if stdin and
-                  stdout are a terminal."""),), DONE % "deleted"),
+          within the time erasure.deadline (30 days by default).""", (NAME,), (YES,),
+          DONE % "deleted"),
      Verb("erase", "erase a deleted account from all nodes' files now",
           "account.verbs:Account.erase",
           """Erases a deleted account from the files of all nodes now, and waits until that is
@@ -228,11 +228,12 @@ COMMAND = Command(
           """Sets for how many days deleted messages stay in the account's "Deleted mail"
           folder. 0 removes that folder and the messages in it. "default" uses the value of
           accounts.keep-deleted in the configuration. Without DAYS, the command shows the
-          retention in effect.""", (NAME, Word("DAYS", "days", "", values.days)),
+          retention in effect.""", (NAME, Word("DAYS", "days", "", values.days)), (YES,),
           json=CHANGED + ' Without DAYS, it prints {"days":N,"own":true}.'),
      Verb("quota", "show or change an account's quota", "account.verbs:Account.quota",
           """Shows the account's usage and quota limits. With options, it changes the limits
-          that you specify and keeps the other limits. """ + SPECIAL_LIMITS, (NAME,),
+          that you specify and keeps the other limits. A SIZE after NAME means --storage SIZE. """
+          + SPECIAL_LIMITS, (NAME, Word("SIZE", "storage", "", values.limit)),
           (*QUOTA,
            Option("--clear", "", """Remove the account's own limits, so that the configured
                   defaults apply again.""")),

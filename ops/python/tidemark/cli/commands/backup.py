@@ -1,6 +1,6 @@
 """The table of ops/backup."""
 from tidemark import options
-from tidemark.cli.common import ADMIN, BACKUP_DIRECTORY
+from tidemark.cli.common import ADMIN, BACKUP_DIRECTORY, YES
 from tidemark.cli.table import Command, Option, Verb
 
 COMMAND = Command(
@@ -31,6 +31,7 @@ COMMAND = Command(
                   The server must be running.""", options.nonempty, yields=True),
            Option("--force", "", """With --forget: delete them although DIR has no later complete
                   backup of a node that has replaced it.""", yields=True),
+           YES,
            ADMIN),
           """The last line on stdout is JSON:
           {"time":..,"bytes":..,"new":..,"removed":..,"share":..,

@@ -39,7 +39,7 @@ COMMAND = Command(
            Option("--jobs", "N", "The number of accounts to export concurrently (default: 4).",
                   options.integer, 4),
            replace(IMAP_SERVER,
-                   help="""The IMAP address of the Tidemark node (default: 127.0.0.1:143). You
+                   help="""The IMAP address of the Tidemark node (default: the one at --admin). You
                    can list several nodes, as for ops/import."""),
            Option("--sieve", "HOST:PORT", """The node's ManageSieve address, needed if there
                   are Sieve scripts (default: port 4190 on the IMAP host)."""),

@@ -102,7 +102,7 @@ COMMAND = Command(
            Option("--jobs", "N", "The number of accounts to copy concurrently (default: 4).",
                   options.integer, 4),
            replace(IMAP_SERVER,
-                   help="""The IMAP address of the Tidemark node (default: 127.0.0.1:143). You
+                   help="""The IMAP address of the Tidemark node (default: the one at --admin). You
                    can list several nodes of a cluster, separated by commas: if one node fails,
                    the import continues on the next. List their --sieve, --admin and --token
                    values in the same way and in the same order."""),

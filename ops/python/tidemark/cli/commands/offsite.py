@@ -3,7 +3,7 @@ import re
 from dataclasses import replace
 
 from tidemark import options
-from tidemark.cli.common import ADMIN, BACKUPS
+from tidemark.cli.common import ADMIN, BACKUPS, YES
 from tidemark.cli.table import Command, Option, Verb
 from tidemark.messages import Usage
 
@@ -49,7 +49,7 @@ COMMAND = Command(
                   `tidemark`."""),
            Option("--series", "SNAPSHOT", """All snapshots of the series that `list` shows with
                   this snapshot.""", identifier, ""),
-           Option("--force", "", "Delete even the newest snapshot of a series.")),
+           Option("--force", "", "Delete even the newest snapshot of a series."), YES),
           'The last line on stdout is {"removed":..}.', aliases=("delete",),
           forms=("--legacy [option]...", "--series SNAPSHOT [option]..."))),
     options=(

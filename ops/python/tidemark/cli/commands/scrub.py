@@ -1,7 +1,16 @@
 """The table of ops/scrub."""
 from tidemark import options, programs
 from tidemark.cli.common import ADMIN, BACKUPS, TOKEN
-from tidemark.cli.table import Command, Option, Verb
+from tidemark.cli.table import Command, Option, Verb, Word
+from tidemark.messages import Usage
+
+
+def only_status(_: str, word: str) -> str:
+    """Other commands have a verb `status`. Here it is the default."""
+    if word != "status":
+        raise Usage("unexpected argument '%s'; to verify all data, pass --now" % word)
+    return word
+
 
 COMMAND = Command(
     "show or start the verification and repair of all stored data",
@@ -14,7 +23,7 @@ COMMAND = Command(
 
           The exit code is 0 if no damage is known, 3 if damage remains, --now could not
           account for all data, or a node or an object store did not answer, and 1 if the
-          command failed.""", (),
+          command failed.""", (Word("status", "word", "", only_status),),
           (Option("--now", "", """Verify all data now, without the limits of the background
                   verification, and wait until the damage is repaired. Ctrl-C ends only the
                   waiting."""),

@@ -1,6 +1,6 @@
 """The table of ops/standby."""
 from tidemark import options
-from tidemark.cli.common import ADMIN, TOKEN
+from tidemark.cli.common import ADMIN, TOKEN, YES
 from tidemark.cli.table import Command, Option, Verb
 
 API = (ADMIN, TOKEN)
@@ -42,7 +42,7 @@ COMMAND = Command(
                   has not taken over, and that no switch is running."""), *API)),
      Verb("resync", "follow a main site that has lost changes", "standby.machine:resync",
           """Run it on the standby. It copies all partitions again, and then discards its
-          previous copy, including any mail that the main site has lost."""),
+          previous copy, including any mail that the main site has lost.""", (), (YES,)),
      Verb("remove", "remove the standby", "standby.main_site:remove",
           """Run it at the main site. The standby loses its access, but keeps its copy, which
           erasures no longer cover.""", (), API)), usage_exit=2, empty_exit=2)
