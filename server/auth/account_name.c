@@ -76,6 +76,16 @@ int account_name_normalise(struct span raw, struct buf *out)
 	return ERR_BAD_INPUT;
 }
 
+char *account_name_hyphenated(const char *text)
+{
+	GString *name = g_string_new(NULL);
+
+	for (const char *p = text; *p != '\0'; p = g_utf8_next_char(p))
+		g_string_append_unichar(name,
+					allowed(g_utf8_get_char(p)) ? g_utf8_get_char(p) : '-');
+	return g_string_free(name, FALSE);
+}
+
 char *account_name_respelled(const char *name)
 {
 	const char *at = strrchr(name, '@');

@@ -12,6 +12,9 @@
  * control character, a blank of any kind or a slash. */
 int account_name_normalise(struct span raw, struct buf *out);
 
+/* Returns the UTF-8 text with a hyphen for each character that no name can have, for g_free(). */
+char *account_name_hyphenated(const char *text);
+
 /* Returns the normalised `name` with its domain in the other spelling, for g_free():
  * kim@bücher.example for kim@xn--bcher-kva.example, and the reverse. Returns NULL if the name has
  * no international domain. An account is stored under the spelling that it was created with, and

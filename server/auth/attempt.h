@@ -64,14 +64,18 @@ struct auth_attempt {
 	bool is_disabled;   /* it has disabled the user, according to the account's row */
 	bool has_password;  /* his account has one here, which alone decides */
 	char *login_name;   /* as the client gave it, if that server has replaced `name` */
-	char *access_name;  /* whose access that server is checking; otherwise NULL */
-	bool late;          /* its answer; the client has been told */
-	bool guessed;       /* it does not answer, but most likely this is wrong */
-	char *why;          /* it is blocked or has expired */
-	bool is_there;      /* an account is called so */
-	const char *cause;  /* for the operator, where the outcome does not say it; a constant */
-	bool blocked_here;  /* by the account's row, wherever it comes from */
-	char *refusal;      /* why nobody may enter the account from here; NULL: he may */
+	char *entry_name;   /* of the account, according to the directory; NULL: it was not asked */
+	bool has_searched;  /* that answer was not cached */
+	bool is_resolving;  /* the row of `entry_name` is being read */
+	bool names_local_account; /* that account is not the directory's */
+	char *access_name;        /* whose access that server is checking; otherwise NULL */
+	bool late;                /* its answer; the client has been told */
+	bool guessed;             /* it does not answer, but most likely this is wrong */
+	char *why;                /* it is blocked or has expired */
+	bool is_there;            /* an account is called so */
+	const char *cause; /* for the operator, where the outcome does not say it; a constant */
+	bool blocked_here; /* by the account's row, wherever it comes from */
+	char *refusal;     /* why nobody may enter the account from here; NULL: he may */
 	const char *scram_cause; /* replaces the cause "password"; NULL: none */
 	Tm__LoginScope scope;    /* of the row that was read last */
 	Tm__LoginScope master_scope;
@@ -143,6 +147,20 @@ struct span attempt_ascii_name(const struct auth_attempt *t);
 void attempt_find_row(struct auth_attempt *t);
 /* A row has come. True: it goes on from here, in the end with attempt_give(). */
 bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f);
+
+/* ---- auth_login_name.c ---- */
+
+bool attempt_has_directory(const struct auth_attempt *t);
+/* No account has the name. Returns true if the directory may know it as another account's, in which
+ * case attempt_give() is called again. */
+bool attempt_resolve_name(struct auth_attempt *t);
+/* Records an answer to USERS_NAME about the name, so that attempt_resolve_name() need not ask.
+ * Returns false after finishing the attempt. */
+bool attempt_take_entry_name(struct auth_attempt *t, const struct users_answer *a);
+/* Takes the row that was read while `is_resolving`, and whether an external server checks its
+ * password. Returns the row that the login is about, or NULL. */
+const Tm__AccountRow *attempt_end_resolving(struct auth_attempt *t, const Tm__AccountRow *row,
+					    bool is_external);
 
 /* ---- auth_account.c ---- */
 

@@ -103,7 +103,9 @@ static bool on_password(void *data, struct span password)
 		return false; /* LDAP takes an empty one for a login without any */
 	buf_reset(&t->secret);
 	buf_put_span(&t->secret, password);
-	return password_check_apps(&t->check, password) || t->check.app == NULL;
+	if (!password_check_apps(&t->check, password))
+		password_check_revoked(&t->check, password);
+	return true;
 }
 
 /* Does another server have to say whether his password is right? */
@@ -145,6 +147,8 @@ static void give_passwords(struct auth_attempt *t, const Tm__AccountRow *row,
 		auth_unknown_hashes(t->auth, pretended(t), &t->check);
 	if (t->elsewhere) /* as those that are here */
 		g_clear_pointer(&t->check.hash, g_free);
+	if (t->elsewhere && row != NULL && attempt_has_directory(t))
+		password_check_take_revoked(&t->check, row);
 	sasl_set_check(t->sasl, on_password, t);
 }
 
@@ -175,6 +179,10 @@ static int give_account(struct auth_attempt *t, const Tm__AccountRow *row)
 
 void attempt_give(struct auth_attempt *t, const Tm__AccountRow *row)
 {
+	if (row == NULL && attempt_resolve_name(t))
+		return;
+	if (t->is_resolving)
+		row = attempt_end_resolving(t, row, is_elsewhere(t, row));
 	if (give_account(t, row) < 0)
 		attempt_finish(t, AUTH_UNAVAILABLE);
 	else

@@ -168,7 +168,7 @@ static void on_known(void *data, const struct users_answer *a)
 	} else if (a->said == USERS_UNAVAILABLE && t->found != NULL) {
 		t->cause = "other-server";
 		attempt_finish(t, AUTH_UNAVAILABLE);
-	} else {
+	} else if (attempt_take_entry_name(t, a)) {
 		if (a->said != USERS_NO)
 			drop_found(t);
 		go_on(t);
@@ -247,7 +247,7 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f)
 		weigh_spelling(t, f->outcome);
 		return true;
 	}
-	if (t->other.bytes == 0 || t->entering)
+	if (t->other.bytes == 0 || t->entering || t->is_resolving)
 		return false;
 	if (!there && !t->found_whole && f->outcome != TM__OUTCOME__NO_ACCOUNT) {
 		attempt_finish(t, AUTH_UNAVAILABLE); /* The missing row would decide. */

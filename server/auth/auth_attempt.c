@@ -52,6 +52,7 @@ void attempt_free(struct auth_attempt *t)
 	buf_free(&t->acts_for);
 	g_free(t->master);
 	g_free(t->login_name);
+	g_free(t->entry_name);
 	g_free(t->access_name);
 	g_free(t->why);
 	g_free(t->refusal);
@@ -476,6 +477,7 @@ static int open_sasl(struct auth_attempt *t, enum auth_mechanism m)
 		.unique = unique.bytes != 0 ? unique.at : NULL,
 		.identity = identity.bytes != 0 ? identity.at : NULL,
 		.masters = atomic_load(&t->auth->has_masters),
+		.names_last = attempt_has_directory(t),
 		.plus_offered = auth_offered(t->auth, p, AUTH_SCRAM_SHA_256_PLUS),
 	};
 	int rc = sasl_open(t->auth->gsasl, &o, &t->sasl);

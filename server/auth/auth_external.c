@@ -29,8 +29,8 @@ static bool take_called(struct auth_attempt *t, const char *called)
 	if ((sasl_takes_tokens(t->sasl) && t->name.at[0] != '\0') || t->acts_for.bytes != 0)
 		good = good && account_name_same(name.at, t->name.at);
 	if (good && !same) {
-		g_free(t->login_name);
-		t->login_name = g_strdup(t->name.at);
+		if (t->login_name == NULL)
+			t->login_name = g_strdup(t->name.at);
 		buf_reset(&t->name);
 		buf_put_span(&t->name, buf_span(&name));
 		t->who.id.v = 0; /* that was the row of another */
@@ -85,6 +85,18 @@ static void take_grant(struct auth_attempt *t, struct token_grant grant)
 	};
 }
 
+/* Returns the cause for which the login fails whatever the directory would answer, or NULL. */
+static const char *certain_failure(const struct auth_attempt *t)
+{
+	if (t->check.is_revoked)
+		return "revoked-app-password";
+	if (t->refusal != NULL)
+		return t->blocked_here ? "blocked" : "network";
+	if (t->who.has_second_factor && !t->peer.checks_second_factor && attempt_has_directory(t))
+		return "needs-app-password";
+	return NULL;
+}
+
 static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 {
 	switch (a->said) {
@@ -110,8 +122,7 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 		attempt_refuse_token(t);
 		return;
 	}
-	if (t->refusal != NULL) /* a directory has not checked the password */
-		t->cause = t->blocked_here ? "blocked" : "network";
+	t->cause = certain_failure(t);
 	attempt_finish(t, AUTH_FAILED);
 }
 
@@ -197,14 +208,17 @@ void attempt_ask(struct auth_attempt *t)
 {
 	bool has_token = t->sasl != NULL && sasl_takes_tokens(t->sasl);
 	enum users_about about = has_token ? USERS_TOKEN : USERS_PASSWORD;
+	const char *login_name = t->login_name != NULL ? t->login_name : t->name.at;
 	const struct users_question q = {
 		.about = t->access_name != NULL ? USERS_ACCESS : about,
-		.account = t->access_name != NULL ? t->access_name : t->name.at,
+		.account = t->access_name != NULL ? t->access_name : login_name,
 		.secret = buf_span(&t->secret),
 		.service = t->peer.service,
 		.address = t->address,
 		.is_master = t->acts_for.bytes != 0,
-		.spares_directory = t->in_vain || t->refusal != NULL,
+		.spares_directory =
+			t->in_vain || t->names_local_account || certain_failure(t) != NULL,
+		.pads_search = t->access_name == NULL && !t->has_searched,
 		.secured = t->secured,
 		.login = login_share_key(t->auth, &t->peer, t->name.at),
 	};
@@ -225,7 +239,8 @@ void attempt_refuse(struct auth_attempt *t)
 	const struct users *u = t->auth->users;
 	uint64_t number = 0;
 
-	if (u == NULL || !users_know(u, USERS_PASSWORD) || t->elsewhere || t->no_such_name ||
+	if (u == NULL || !users_know(u, USERS_PASSWORD) ||
+	    (t->elsewhere && !attempt_has_directory(t)) || t->no_such_name ||
 	    !sasl_takes_passwords(t->sasl)) {
 		attempt_finish(t, AUTH_FAILED);
 		return;

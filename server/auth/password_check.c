@@ -4,6 +4,7 @@
 #include "server/auth/password_hash.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/names.h"
 #include "storage/change/logins.h"
 
 #include <glib.h>
@@ -47,6 +48,11 @@ void password_check_pretend(struct password_check *c, const char *hash, const ch
 		c->apps[i] = app_new("", app, 0);
 }
 
+void password_check_take_revoked(struct password_check *c, const Tm__AccountRow *row)
+{
+	c->revoked = names_copy(row->revoked_app_passwords, row->n_revoked_app_passwords);
+}
+
 void password_check_free(struct password_check *c)
 {
 	for (size_t i = 0; i < c->app_count; i++) {
@@ -55,6 +61,7 @@ void password_check_free(struct password_check *c)
 		g_free(c->apps[i]);
 	}
 	g_free(c->apps);
+	g_strfreev(c->revoked);
 	g_free(c->hash);
 	OPENSSL_cleanse(c, sizeof(*c));
 	*c = (struct password_check){ 0 };
@@ -66,6 +73,8 @@ bool password_check_is_slow(const struct password_check *c)
 
 	for (size_t i = 0; !slow && i < c->app_count; i++)
 		slow = logins_is_from_elsewhere(c->apps[i]->hash);
+	for (char **hash = c->revoked; !slow && hash != NULL && *hash != NULL; hash++)
+		slow = logins_is_from_elsewhere(*hash);
 	return slow;
 }
 
@@ -94,6 +103,12 @@ static bool check_apps(struct password_check *c, struct span password, bool slow
 bool password_check_apps(struct password_check *c, struct span password)
 {
 	return check_apps(c, password, false) || check_apps(c, password, true);
+}
+
+void password_check_revoked(struct password_check *c, struct span password)
+{
+	for (char **hash = c->revoked; !c->is_revoked && hash != NULL && *hash != NULL; hash++)
+		c->is_revoked = password_hash_check(span_str(*hash), password);
 }
 
 /* The account's own, as it is kept; its salt makes it another one after each change. */

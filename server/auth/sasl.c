@@ -22,6 +22,8 @@ struct sasl {
 	bool plus_offered;
 	bool masters;
 	bool prompted; /* LOGIN: the server has asked for the name */
+	bool names_last;
+	struct buf name; /* LOGIN: until the password has arrived */
 	bool accept;
 	bool has_verifier;
 	struct scram_verifier verifier;
@@ -133,6 +135,7 @@ int sasl_open(Gsasl *ctx, const struct sasl_options *o, struct sasl **ret)
 	*s = (struct sasl){ .magic = SASL_MAGIC,
 			    .mechanism = o->mechanism,
 			    .plus_offered = o->plus_offered,
+			    .names_last = o->names_last,
 			    .masters = o->masters };
 	if (sasl_takes_tokens(s)) { /* they are not GNU SASL's */
 		*ret = s;
@@ -160,6 +163,7 @@ void sasl_close(struct sasl **s)
 	if ((*s)->session != NULL)
 		gsasl_finish((*s)->session);
 	buf_wipe(&(*s)->token);
+	buf_free(&(*s)->name);
 	buf_free(&(*s)->acts_for);
 	buf_free(&(*s)->identity);
 	OPENSSL_cleanse(*s, sizeof(**s));
@@ -302,14 +306,18 @@ static int external_name(struct sasl *s, struct span response, struct buf *name)
 	return rc;
 }
 
-static int login_name(const struct sasl *s, struct span response, struct buf *name)
+static int login_name(struct sasl *s, struct span response, struct buf *name)
 {
+	if (s->name.bytes != 0) {
+		buf_put_span(name, buf_span(&s->name));
+		return OK;
+	}
 	if (!s->prompted)
 		return ERR_MISSING;
 	if (response.bytes == 0 || memchr(response.at, '\0', response.bytes) != NULL)
 		return ERR_BAD_INPUT;
-	buf_put_span(name, response);
-	return OK;
+	buf_put_span(s->names_last ? &s->name : name, response);
+	return s->names_last ? ERR_MISSING : OK;
 }
 
 int sasl_name(struct sasl *s, struct span response, struct buf *name)

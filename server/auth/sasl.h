@@ -30,6 +30,9 @@ struct sasl_options {
 	const char *identity; /* of the client certificate, for EXTERNAL */
 	bool masters;         /* there are people who may act as others */
 	bool plus_offered;    /* SCRAM-SHA-256-PLUS was, too: "y" is a downgrade then */
+	/* LOGIN reveals the name only with the password, so that the time until the second prompt
+	 * does not depend on the name. */
+	bool names_last;
 };
 
 /* The GNU SASL context that all exchanges of a process share. NULL: it can not be had. */

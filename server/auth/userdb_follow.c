@@ -168,6 +168,20 @@ static bool is_own_entry(const struct following *w, const struct users_answer *e
 	return name != NULL && account_name_same(name, w->name);
 }
 
+/* An older node would remove a group that needs hyphens, and each change ends the sessions. */
+static char *normal_group(const struct following *w, const struct users_answer *entry, size_t i)
+{
+	g_autofree char *hyphenated = account_name_hyphenated(entry->groups[i]);
+	char *group = normal_name(router_knows(front_router(w->front), FEATURE_GROUP_NAMES)
+					  ? hyphenated
+					  : entry->groups[i]);
+
+	if (group == NULL && !entry->is_cached)
+		log_warn("ignoring a group from the userdb, because its name is invalid",
+			 LOG_STR("account", w->name), LOG_STR("group", entry->groups[i]));
+	return group;
+}
+
 /* Returns the valid names in their normal form, sorted and each once, for g_strfreev(). */
 static char **normal_groups(const struct following *w, const struct users_answer *entry)
 {
@@ -177,7 +191,7 @@ static char **normal_groups(const struct following *w, const struct users_answer
 	size_t count = 0;
 
 	for (size_t i = 0; i < total; i++) {
-		char *group = normal_name(entry->groups[i]);
+		char *group = normal_group(w, entry, i);
 
 		if (group != NULL && !g_strv_contains((const char *const *)groups, group))
 			groups[count++] = group;

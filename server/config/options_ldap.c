@@ -36,8 +36,8 @@ static const struct option rows[] = {
 	  .doc = "The filter that finds a user by a login name or a recipient's address. It must "
 		 "also find the user by the value of ldap.name-attribute. %u is the whole name, %n "
 		 "and %d are its parts before and after the @, and %% is a percent sign. The "
-		 "values are escaped. If several entries match, the login fails and mail is "
-		 "deferred." },
+		 "values are escaped. If several entries match, and the name is not that of "
+		 "exactly one, the login fails and mail is deferred." },
 	{ "ldap.name-attribute", OPTION_STRING, AT(ldap.name_attribute), .min = 1,
 	  .max = LDAP_ATTRIBUTE_BYTES, .preset = "mail",
 	  .doc = "The attribute whose first value is the account's name in Tidemark, such as mail, "
@@ -60,10 +60,13 @@ static const struct option rows[] = {
 	{ "ldap.group-filter", OPTION_STRING, AT(ldap.group_filter), .max = LDAP_TEXT_BYTES,
 	  .example = "(member=%D)",
 	  .doc = "The filter that finds a user's groups, which replace the account's groups. %D is "
-		 "the user's DN, and %U is the user's uid, as in (memberUid=%U). For nested groups "
-		 "in Active Directory, use (member:1.2.840.113556.1.4.1941:=%D). A group's name is "
-		 "its cn in lower case, with hyphens for spaces, and the first 100 in alphabetical "
-		 "order apply. Requires users.follow-userdb." },
+		 "the user's DN, and %U is the user's uid, as in (memberUid=%U). A group's name is "
+		 "its cn in lower case, with hyphens for spaces and slashes, and the first 100 in "
+		 "alphabetical order apply. Requires users.follow-userdb." },
+	{ "ldap.indirect-groups", OPTION_BOOL, AT(ldap.indirect_groups), .preset = "false",
+	  .doc = "With ldap.group-filter: also find a user's primary group (primaryGroupID or "
+		 "gidNumber), and the groups that contain the user's groups, through 20 levels. "
+		 "The filter's other conditions and ldap.group-base apply on each level." },
 	{ "ldap.group-base", OPTION_STRING, AT(ldap.group_base), .min = 1, .max = LDAP_TEXT_BYTES,
 	  .example = "\"ou=groups,dc=example,dc=org\"",
 	  .doc = "The entry below which groups are searched. Defaults to ldap.base. Groups of the "

@@ -24,6 +24,7 @@ struct ldap_options server_ldap_options(const struct config *c)
 		.address_attributes = c->ldap.address_attributes.at,
 		.address_attribute_count = c->ldap.address_attributes.count,
 		.quota_attribute = c->ldap.quota_attribute,
+		.indirect_groups = c->ldap.indirect_groups,
 		.group_base = c->ldap.group_base,
 		.group_filter = c->ldap.group_filter,
 	};

@@ -80,7 +80,33 @@ static bool has_address(LDAP *handle, LDAPMessage *entry, const struct ldap_opti
 	return g_ptr_array_find_with_equal_func(all, address, g_str_equal, NULL);
 }
 
+/* Returns NULL if the entry has no name. */
+static char *folded_name(LDAP *handle, LDAPMessage *entry, const struct ldap_options *o)
+{
+	g_autofree char *text = ldap_entry_text(handle, entry, o->name_attribute);
+
+	return text == NULL ? NULL : fold_address(text, strlen(text));
+}
+
 /* ---- the owner of an address ---- */
+
+LDAPMessage *ldap_addresses_entry_named(LDAP *handle, LDAPMessage *entries,
+					const struct ldap_options *o, const char *name)
+{
+	LDAPMessage *found = NULL;
+
+	for (LDAPMessage *entry = ldap_first_entry(handle, entries); entry != NULL;
+	     entry = ldap_next_entry(handle, entry)) {
+		g_autofree char *own = folded_name(handle, entry, o);
+
+		if (g_strcmp0(own, name) != 0)
+			continue;
+		if (found != NULL)
+			return NULL;
+		found = entry;
+	}
+	return found;
+}
 
 static char *filter_for_address(const struct ldap_options *o, const char *address)
 {
@@ -107,7 +133,7 @@ static char *filter_for_users(LDAP *handle, LDAPMessage *candidates, const struc
 		g_autofree char *user = name == NULL ? NULL : ldap_filter_for_user(o->filter, name);
 
 		if (user != NULL)
-			g_string_append_printf(users, user[0] == '(' ? "%s" : "(%s)", user);
+			g_string_append(users, user);
 	}
 	return users->len == 0 ? NULL : g_strdup_printf("(&%s(|%s))", address_filter, users->str);
 }
@@ -120,8 +146,7 @@ static struct ldap_owner choose_owner(LDAP *handle, LDAPMessage *users,
 
 	for (LDAPMessage *entry = ldap_first_entry(handle, users); entry != NULL;
 	     entry = ldap_next_entry(handle, entry)) {
-		g_autofree char *text = ldap_entry_text(handle, entry, o->name_attribute);
-		g_autofree char *name = text == NULL ? NULL : fold_address(text, strlen(text));
+		g_autofree char *name = folded_name(handle, entry, o);
 
 		if (name != NULL && strcmp(name, address) == 0)
 			return (struct ldap_owner){ .name = g_steal_pointer(&name) };

@@ -14,6 +14,10 @@ const char **ldap_addresses_request(const struct ldap_options *o, const char *co
  * lower case, for g_strfreev(). They may be in any domain, and need not be valid account names. */
 char **ldap_addresses_of(LDAP *handle, LDAPMessage *entry, const struct ldap_options *o);
 
+/* Returns the only one of the entries whose name is `name`, or NULL. */
+LDAPMessage *ldap_addresses_entry_named(LDAP *handle, LDAPMessage *entries,
+					const struct ldap_options *o, const char *name);
+
 struct ldap_owner {
 	char *name;        /* of the account, for g_free(); NULL: there is no single owner */
 	bool is_ambiguous; /* several users have the address */

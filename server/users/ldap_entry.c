@@ -79,18 +79,3 @@ bool ldap_entry_quota(LDAP *handle, LDAPMessage *entry, const char *attribute, s
 
 	return userdb_quota_parse((char *[]){ field, NULL }, ret) == NULL;
 }
-
-char **ldap_entry_group_names(LDAP *handle, LDAPMessage *entries)
-{
-	GPtrArray *names = g_ptr_array_new();
-
-	for (LDAPMessage *entry = ldap_first_entry(handle, entries); entry != NULL;
-	     entry = ldap_next_entry(handle, entry)) {
-		char *name = ldap_entry_text(handle, entry, "cn");
-
-		if (name != NULL)
-			g_ptr_array_add(names, g_strdelimit(name, " ", '-'));
-	}
-	g_ptr_array_add(names, NULL);
-	return (char **)g_ptr_array_free(names, FALSE);
-}

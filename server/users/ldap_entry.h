@@ -1,4 +1,4 @@
-/* ldap_entry.h: interprets the attributes of a user's entry, and the entries of groups.
+/* ldap_entry.h: interprets the attributes of a user's entry.
  * Thread: that of the handle. */
 #ifndef SERVER_USERS_LDAP_ENTRY_H
 #define SERVER_USERS_LDAP_ENTRY_H
@@ -26,7 +26,5 @@ bool ldap_entry_is_disabled(LDAP *handle, LDAPMessage *entry, int64_t now);
 char *ldap_entry_password_state(LDAP *handle, LDAPMessage *entry, const char *dn);
 /* Reads a size or a quota rule, as userdb_quota_parse() does. Returns false if it is invalid. */
 bool ldap_entry_quota(LDAP *handle, LDAPMessage *entry, const char *attribute, struct quota *ret);
-/* Returns the cn of each entry, with hyphens for spaces, for g_strfreev(). */
-char **ldap_entry_group_names(LDAP *handle, LDAPMessage *entries);
 
 #endif

@@ -46,6 +46,8 @@ static char *fill_pattern(const char *pattern, const struct variable *variables)
 		append_escaped(filter, p->value);
 		names_user = names_user || p->names_user;
 	}
+	if (strchr(pattern, '(') == NULL)
+		g_string_append_c(g_string_prepend_c(filter, '('), ')');
 	return g_string_free(filter, !names_user);
 }
 
@@ -71,6 +73,26 @@ char *ldap_filter_for_groups(const char *pattern, const char *dn, const char *ui
 	};
 
 	return fill_pattern(pattern, variables);
+}
+
+char *ldap_filter_for_other_groups(const char *pattern, const char *condition)
+{
+	GString *filter = g_string_new(NULL);
+	size_t item = 0; /* where the innermost item begins in `filter` */
+	bool names_user = false;
+
+	for (const char *at = pattern; *at != '\0'; at++) {
+		if (*at == '(')
+			item = filter->len;
+		if (*at == '%' && *++at != '%')
+			names_user = true;
+		g_string_append_c(filter, *at);
+		if (names_user && (*at == ')' || at[1] == '\0')) {
+			g_string_append(g_string_truncate(filter, item), condition);
+			names_user = false;
+		}
+	}
+	return g_string_free(filter, FALSE);
 }
 
 /* libldap has no public parser, but an assertion control encodes a filter without a connection. */

@@ -31,6 +31,7 @@ struct ldap_link {
 	/* Fixed. */
 	const struct ldap_options *options;
 	const char *password;
+	struct ldap_service *service;
 
 	/* Written under the lock, by the link's own thread. */
 	pthread_mutex_t lock;
@@ -45,15 +46,18 @@ struct ldap_link {
 	char failure[400];
 };
 
-struct ldap_link *ldap_link_new(const struct ldap_options *o, const char *password)
+struct ldap_link *ldap_link_new(const struct ldap_options *o, const char *password,
+				struct ldap_service *service)
 {
 	struct ldap_link *l = g_new(struct ldap_link, 1);
 	int version = 0;
 
 	assert(o->bind_dn == NULL || password[0] != '\0');
-	*l = (struct ldap_link){
-		.options = o, .password = password, .fd = -1, .deadline_ms = UINT64_MAX
-	};
+	*l = (struct ldap_link){ .options = o,
+				 .password = password,
+				 .service = service,
+				 .fd = -1,
+				 .deadline_ms = UINT64_MAX };
 	pthread_mutex_init(&l->lock, NULL);
 	/* The first call initializes libldap, which is not thread-safe. */
 	(void)ldap_get_option(NULL, LDAP_OPT_PROTOCOL_VERSION, &version);
@@ -283,10 +287,14 @@ static int bind_for_search(struct ldap_link *l)
 {
 	const char *dn = l->options->bind_dn, *password = dn == NULL ? "" : l->password;
 	struct berval secret = { strlen(password), (char *)(uintptr_t)password };
+	int rc = ldap_service_begin_bind(l->service, l->deadline_ms);
 
-	return record_result(l, "the bind as ldap.bind-dn failed",
-			     ldap_sasl_bind_s(ldap_link_handle(l), dn, LDAP_SASL_SIMPLE, &secret,
-					      NULL, NULL, NULL));
+	if (rc == LDAP_SUCCESS) {
+		rc = ldap_sasl_bind_s(ldap_link_handle(l), dn, LDAP_SASL_SIMPLE, &secret, NULL,
+				      NULL, NULL);
+		ldap_service_end_bind(l->service, rc);
+	}
+	return record_result(l, "the bind as ldap.bind-dn failed", rc);
 }
 
 static bool reports_expiry(LDAP *handle, LDAPControl **controls)

@@ -10,6 +10,7 @@
 #define SERVER_USERS_LDAP_LINK_H
 
 #include "server/users/ldap_options.h"
+#include "server/users/ldap_service.h"
 #include "storage/base/bytes.h"
 
 #include <ldap.h>
@@ -18,7 +19,8 @@
 struct ldap_link;
 
 /* The arguments outlive the link. `password` belongs to o->bind_dn. Thread: main. */
-struct ldap_link *ldap_link_new(const struct ldap_options *o, const char *password);
+struct ldap_link *ldap_link_new(const struct ldap_options *o, const char *password,
+				struct ldap_service *service);
 /* Accepts NULL, leaves NULL. */
 void ldap_link_free(struct ldap_link **l);
 

@@ -3,6 +3,7 @@
 #include "server/users/ldap_addresses.h"
 #include "server/users/ldap_entry.h"
 #include "server/users/ldap_filter.h"
+#include "server/users/ldap_groups.h"
 #include "storage/base/clock.h"
 #include "storage/base/idna.h"
 
@@ -10,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { GROUP_ENTRIES_MAX = 1000 };
+enum { MATCHES_MAX = 10 };
 
 #define DISABLED_TEXT "This account is disabled"
 #define EXPIRED_TEXT  "The password has expired"
@@ -72,67 +73,74 @@ static int refuse_by_decoy(const struct entry_lookup *k)
 	if (k->question->about == USERS_PASSWORD) {
 		g_autofree char *dn =
 			g_strconcat("cn=tidemark-unknown-user,", k->options->base, NULL);
+		uint64_t began_ns = clock_boot_ns();
 		bool is_expired = false;
 		int rc = ldap_link_bind(k->link, dn, span_str("unknown"), &is_expired);
 
 		if (rc < 0)
 			return rc;
+		ldap_refusals_imitate(k->refusals, began_ns);
 	}
 	return conclude_lookup(k, USERS_NO, NULL);
 }
 
+/* An empty password makes a bind anonymous, and some servers end a password at a NUL. */
+static bool can_bind_with(struct span password)
+{
+	return password.bytes > 0 && memchr(password.at, '\0', password.bytes) == NULL;
+}
+
 /* Only the correct password reveals that an account is disabled. Any answer but "busy" and
  * "unavailable" is final, because the next server may not know of a lockout yet. */
+static enum ldap_trial_end judge_bind(const struct entry_lookup *k, int rc, bool is_expired)
+{
+	if (rc < 0 || rc == LDAP_BUSY || rc == LDAP_UNAVAILABLE)
+		return LDAP_TRIAL_UNANSWERED;
+	if (rc == LDAP_SUCCESS && k->finding->is_disabled)
+		(void)conclude_lookup(k, USERS_BLOCKED, DISABLED_TEXT);
+	else if (rc == LDAP_SUCCESS)
+		(void)conclude_lookup(k, USERS_YES, NULL);
+	else if (is_expired)
+		(void)conclude_lookup(k, USERS_EXPIRED, EXPIRED_TEXT);
+	else
+		(void)explain_failed_bind(k);
+	if (k->finding->said != USERS_NO)
+		return LDAP_TRIAL_ACCEPTED;
+	return rc == LDAP_INVALID_CREDENTIALS &&
+			       strstr(ldap_link_failure(k->link), ", data 775,") == NULL
+		       ? LDAP_TRIAL_WRONG
+		       : LDAP_TRIAL_REFUSED;
+}
+
 static int verify_by_bind(const struct entry_lookup *k)
 {
 	g_autofree char *state =
 		ldap_entry_password_state(ldap_link_handle(k->link), k->entry, k->dn);
 	struct span password = ask_secret(k->question);
-	bool is_disabled = k->finding->is_disabled, is_expired = false;
+	struct ldap_trial trial;
+	bool is_expired = false;
 
-	if (k->question->spares_directory ||
-	    (state != NULL && ldap_refusals_has(k->refusals, state, password, clock_boot_ms())))
+	if (k->question->spares_directory || !can_bind_with(password) ||
+	    !ldap_refusals_begin(k->refusals, state != NULL ? state : k->dn, password, &trial))
 		return refuse_by_decoy(k);
 	int rc = ldap_link_bind(k->link, k->dn, password, &is_expired);
+	enum ldap_trial_end end = judge_bind(k, rc, is_expired);
 
-	if (rc == LDAP_SUCCESS)
-		return is_disabled ? conclude_lookup(k, USERS_BLOCKED, DISABLED_TEXT)
-				   : conclude_lookup(k, USERS_YES, NULL);
-	if (rc < 0 || rc == LDAP_BUSY || rc == LDAP_UNAVAILABLE)
-		return rc;
-	if (is_expired)
-		return conclude_lookup(k, USERS_EXPIRED, EXPIRED_TEXT);
-	(void)explain_failed_bind(k);
-	bool is_wrong = rc == LDAP_INVALID_CREDENTIALS && k->finding->said == USERS_NO &&
-			strstr(ldap_link_failure(k->link), ", data 775,") == NULL;
-
-	if (is_wrong && state != NULL)
-		ldap_refusals_add(k->refusals, state, password, clock_boot_ms());
-	return LDAP_SUCCESS;
+	ldap_refusals_end(k->refusals, &trial,
+			  end == LDAP_TRIAL_WRONG && state == NULL ? LDAP_TRIAL_REFUSED : end);
+	return end == LDAP_TRIAL_UNANSWERED ? rc : LDAP_SUCCESS;
 }
 
 /* ---- the quota and the groups ---- */
 
 static int search_groups(const struct entry_lookup *k)
 {
-	const struct ldap_options *o = k->options;
-	g_autofree char *uid = ldap_entry_text(ldap_link_handle(k->link), k->entry, "uid");
-	g_autofree char *filter =
-		ldap_filter_for_groups(o->group_filter, k->dn, uid == NULL ? "" : uid);
-	const struct ldap_query query = { o->group_base != NULL ? o->group_base : o->base, filter,
-					  (const char *[]){ "cn", NULL }, GROUP_ENTRIES_MAX };
-	LDAPMessage *entries = NULL;
+	struct ldap_groups groups = { 0 };
+	int rc = ldap_groups_find(k->link, k->options, k->entry, k->dn, &groups);
 
-	assert(filter != NULL);
-	int rc = ldap_link_search(k->link, &query, &entries);
-
-	if (rc == LDAP_SIZELIMIT_EXCEEDED) {
-		k->finding->flaw = "the user has more groups than a search returns";
-		rc = LDAP_SUCCESS;
-	}
-	if (rc == LDAP_SUCCESS)
-		k->finding->groups = ldap_entry_group_names(ldap_link_handle(k->link), entries);
-	(void)ldap_msgfree(entries);
+	k->finding->groups = groups.names;
+	if (groups.is_incomplete)
+		k->finding->flaw = "the user has too many groups, or they are nested too deeply";
 	return rc;
 }
 
@@ -157,15 +165,18 @@ static int refuse_flawed_entry(const struct entry_lookup *k, const char *flaw)
 	if (k->question->about == USERS_ACCESS)
 		return conclude_lookup(k, USERS_BLOCKED,
 				       "This account's directory entry is invalid");
-	return conclude_lookup(k, USERS_NO, NULL);
+	return refuse_by_decoy(k);
 }
 
 static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, bool has_more)
 {
 	LDAP *handle = ldap_link_handle(k->link);
+	bool are_several = ldap_count_entries(handle, entries) > 1;
 
-	k->entry = ldap_first_entry(handle, entries);
-	if (has_more || ldap_count_entries(handle, entries) > 1)
+	k->entry = are_several ? ldap_addresses_entry_named(handle, entries, k->options,
+							    k->question->account)
+			       : ldap_first_entry(handle, entries);
+	if (has_more || (are_several && k->entry == NULL))
 		return refuse_flawed_entry(k, "several entries match ldap.filter");
 	if (k->entry == NULL)
 		return refuse_by_decoy(k);
@@ -183,23 +194,17 @@ static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, boo
 	return k->question->wants_quota ? read_settings(k) : LDAP_SUCCESS;
 }
 
-/* An empty password makes a bind anonymous, and some servers end a password at a NUL. */
-static bool can_bind_with(struct span password)
-{
-	return password.bytes > 0 && memchr(password.at, '\0', password.bytes) == NULL;
-}
-
 static int search_user(const struct entry_lookup *k, const char *name, LDAPMessage **ret)
 {
 	const struct ldap_options *o = k->options;
-	const char *const wanted[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES, "uid",
-				       o->quota_attribute, NULL };
+	const char *const wanted[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES,
+				       LDAP_GROUP_ATTRIBUTES, o->quota_attribute, NULL };
 	g_autofree const char **attributes = ldap_addresses_request(o, wanted);
 	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
 
 	assert(filter != NULL);
-	return ldap_link_search(k->link, &(struct ldap_query){ o->base, filter, attributes, 2 },
-				ret);
+	return ldap_link_search(
+		k->link, &(struct ldap_query){ o->base, filter, attributes, MATCHES_MAX }, ret);
 }
 
 /* Only a password is asked for under a single spelling of its domain, and `mail` must be ASCII. */
@@ -209,6 +214,10 @@ static int search_either_spelling(const struct entry_lookup *k, LDAPMessage **re
 	g_autofree char *ascii = idna_address_to_ascii(name);
 	int rc = search_user(k, name, ret);
 
+	if (k->question->pads_search && rc == LDAP_SUCCESS) {
+		(void)ldap_msgfree(g_steal_pointer(ret));
+		rc = search_user(k, name, ret);
+	}
 	if (rc != LDAP_SUCCESS || k->question->about != USERS_PASSWORD ||
 	    strcmp(ascii, name) == 0 || ldap_first_entry(ldap_link_handle(k->link), *ret) != NULL)
 		return rc;
@@ -240,8 +249,6 @@ int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
 	assert(q->about != USERS_TOKEN);
 	if (q->about == USERS_ADDRESS)
 		return find_address_owner(&k);
-	if (q->about == USERS_PASSWORD && !can_bind_with(ask_secret(q)))
-		return conclude_lookup(&k, USERS_NO, NULL);
 	int rc = search_either_spelling(&k, &entries);
 
 	if (rc == LDAP_SUCCESS || rc == LDAP_SIZELIMIT_EXCEEDED)

@@ -16,6 +16,7 @@ struct ldap_options {
 	size_t address_attribute_count;
 	const char *quota_attribute;           /* may be NULL */
 	const char *group_base, *group_filter; /* likewise */
+	bool indirect_groups;
 };
 
 #endif

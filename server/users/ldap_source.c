@@ -8,7 +8,6 @@
 #include "server/users/ldap_filter.h"
 #include "server/users/ldap_lookup.h"
 #include "storage/base/clock.h"
-#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/first_line.h"
 #include "storage/base/limits.h"
@@ -20,10 +19,6 @@
 #include <stdatomic.h>
 
 enum { LDAP_WORKERS = 8 };
-/* The pauses after the directory has refused the service account. The short one is for the first
- * refusal of a password that has worked. The long one exceeds the half hour after which Active
- * Directory usually forgets failed binds. */
-enum { SHORT_PAUSE_MILLISECONDS = 60 * 1000, LONG_PAUSE_MILLISECONDS = 35 * 60 * 1000 };
 
 static const struct fair_limits worker_limits = {
 	.lanes[FAIR_RESERVED] = { .capacity = LDAP_WORKERS },
@@ -38,6 +33,7 @@ struct ldap_source {
 	const struct ldap_options *options;
 	uint64_t timeout_ms;
 	char *password;
+	struct ldap_service *service;
 	struct workpool *pool;
 	struct ldap_refusals *refusals;
 	struct gauge *failing; /* may be NULL */
@@ -45,8 +41,6 @@ struct ldap_source {
 	/* Shared. */
 	_Atomic size_t current_server;
 	_Atomic bool is_stopping;
-	_Atomic bool has_worked; /* since the last refusal of the service account */
-	_Atomic uint64_t paused_until_ms;
 
 	struct ldap_worker {
 		struct ldap_link *link;
@@ -74,30 +68,6 @@ static bool has_time_left(const struct ldap_source *s, uint64_t deadline_ms)
 	return !atomic_load(&s->is_stopping) && clock_boot_ms() < deadline_ms;
 }
 
-static bool is_paused(const struct ldap_source *s)
-{
-	return clock_boot_ms() < atomic_load(&s->paused_until_ms);
-}
-
-/* All servers pause, because they share the account's count of failures. */
-static void pause_binds(struct ldap_source *s)
-{
-	uint64_t now = clock_boot_ms(), until_ms = atomic_load(&s->paused_until_ms);
-	uint64_t pause_ms =
-		atomic_load(&s->has_worked)
-			? TEST_BOUND("TIDEMARK_LDAP_PAUSE_MILLISECONDS", SHORT_PAUSE_MILLISECONDS)
-			: LONG_PAUSE_MILLISECONDS;
-
-	if (now < until_ms ||
-	    !atomic_compare_exchange_strong(&s->paused_until_ms, &until_ms, now + pause_ms))
-		return; /* another worker was refused at the same time */
-	atomic_store(&s->has_worked, false);
-	log_error(
-		"the LDAP directory refuses the service account; pausing so that it is not locked",
-		LOG_U64("seconds", pause_ms / 1000),
-		LOG_STR("hint", "check ldap.bind-dn and ldap.password-file, and restart"));
-}
-
 /* A broken connection is replaced once, because servers close idle ones. */
 static bool ask_ldap_server(struct ldap_job *j, struct ldap_link *link, const char *url,
 			    uint64_t deadline_ms)
@@ -110,10 +80,6 @@ static bool ask_ldap_server(struct ldap_job *j, struct ldap_link *link, const ch
 		int rc = ldap_lookup(link, j->source->options, j->source->refusals, j->question,
 				     &j->finding);
 
-		if (rc == LDAP_SUCCESS && !is_paused(j->source))
-			atomic_store(&j->source->has_worked, true);
-		else if (rc == LDAP_INVALID_CREDENTIALS)
-			pause_binds(j->source);
 		if (rc >= 0)
 			return rc == LDAP_SUCCESS;
 		ldap_link_close(link);
@@ -137,7 +103,9 @@ static void ask_ldap_servers(struct ldap_job *j, struct ldap_worker *w)
 	struct ldap_source *s = j->source;
 	size_t count = s->options->server_count, first = atomic_load(&s->current_server);
 
-	for (size_t i = 0; i < count && has_time_left(s, j->until_ms) && !is_paused(s); i++) {
+	for (size_t i = 0;
+	     i < count && has_time_left(s, j->until_ms) && !ldap_service_is_paused(s->service);
+	     i++) {
 		size_t server = (first + i) % count;
 		const char *url = s->options->servers[server];
 		uint64_t share_end_ms = clock_boot_ms() + s->timeout_ms / count;
@@ -267,10 +235,11 @@ int ldap_source_open(struct users *u, struct inbox *inbox, const struct users_op
 	s->failing = metrics_gauge(o->metrics, "tidemark_ldap_failing", NULL,
 				   "1 if no LDAP server has answered the node's last request. An "
 				   "idle node sends one every five seconds.");
+	s->service = ldap_service_new();
 	int rc = load_ldap_options(s->options, &s->password, why);
 
 	for (size_t i = 0; rc == OK && i < LDAP_WORKERS; i++)
-		s->workers[i].link = ldap_link_new(s->options, s->password);
+		s->workers[i].link = ldap_link_new(s->options, s->password, s->service);
 	if (rc == OK)
 		rc = workpool_open("ldap", LDAP_WORKERS, OUTSIDE_WAITING_MAX, &s->pool);
 	if (rc != OK) {
@@ -291,5 +260,6 @@ void ldap_source_free(struct ldap_source **s)
 		ldap_link_free(&(*s)->workers[i].link);
 	ldap_refusals_free(&(*s)->refusals);
 	g_free((*s)->password);
+	ldap_service_free(&(*s)->service);
 	g_clear_pointer(s, g_free);
 }

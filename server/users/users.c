@@ -92,6 +92,11 @@ bool users_know(const struct users *u, enum users_about about)
 	return false;
 }
 
+bool users_have_directory(const struct users *u)
+{
+	return u->options.ldap.server_count > 0;
+}
+
 /* ---- the end of a question ---- */
 
 static void ask_free(struct ask *q)
@@ -295,6 +300,7 @@ static void tell_early(struct users *u, struct ask *q, enum users_said said,
 {
 	leave_line(u, q);
 	q->early.said = said;
+	q->early.is_late = true;
 	q->early.is_cached = cached != NULL;
 	q->early.confirmed = cached == NULL ? 0 : confirmation_time(cached);
 	q->early.mail_elsewhere = cached != NULL && cached->mail_elsewhere;
@@ -523,6 +529,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->skips_cache = question->skips_cache;
 	q->is_master = question->is_master;
 	q->spares_directory = question->spares_directory;
+	q->pads_search = question->pads_search;
 	q->secured = question->secured;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);

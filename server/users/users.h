@@ -80,6 +80,7 @@ struct users_answer {
 	struct token_grant grant; /* with YES for a token */
 	char *const *groups; /* with the quota; ends with NULL; NULL: the server assigns none */
 	bool is_cached;      /* with YES; a late answer from the cache has no groups */
+	bool is_late;        /* the timeout has ended the wait */
 	bool is_partial;     /* with YES: an earlier source has not answered */
 	int64_t confirmed; /* with `is_cached`: when the server gave that answer, in unix seconds */
 };
@@ -94,6 +95,7 @@ struct users_question {
 	bool skips_cache;      /* the cache applies only if the server does not answer */
 	bool is_master;        /* only with USERS_ACCESS: the user wants to act for another */
 	bool spares_directory; /* the login fails anyway, so LDAP refuses without the user's bind */
+	bool pads_search;      /* LDAP searches twice, as for a login name that was resolved */
 	int64_t secured;       /* as in AccountRow; a change voids the cached passwords */
 
 	struct fair_key login; /* whose share it uses; {0}: the room reserved for deliveries */
@@ -111,8 +113,9 @@ void users_stop(struct users *u);
 /* Accepts NULL, leaves NULL. */
 void users_close(struct users **u);
 
-/* Can anybody say anything about it? Thread: any, as of the next. */
+/* Can anybody say anything about it? Thread: any, as of the next two. */
 bool users_know(const struct users *u, enum users_about about);
+bool users_have_directory(const struct users *u); /* LDAP */
 /* done() is called on the loop, after `timeout_ms` at the latest, exactly once, and never from
  * within this call; the answer is valid during the call. If the loop has ended, gone() instead.
  *

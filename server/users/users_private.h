@@ -16,7 +16,7 @@ struct ask {
 	struct ask *next;    /* while it waits for keys */
 	struct users_asker asker;
 	enum users_about about;
-	bool wants_quota, skips_cache, spares_directory;
+	bool wants_quota, skips_cache, spares_directory, pads_search;
 	int64_t secured;
 	char *account, *address;
 	const char *service;

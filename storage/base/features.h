@@ -99,14 +99,16 @@ enum feature {
 	FEATURE_ORDERED_IDS = 11,        /* leaders do not take the start of a guid for random */
 	FEATURE_AUDIT_REPLACING = 11,    /* an audit entry that is replaced counts only once */
 
-	FEATURE_BAD_LINKS = 12,   /* nodes report bad links and slowness, which leaders avoid */
-	FEATURE_BINDING = 12,     /* accounts are bound to LDAP entries, and record departures */
-	FEATURE_SET_ASIDE = 12,   /* the operator can set a node aside */
-	FEATURE_EXPIRY_TIME = 12, /* records name the time by which receipts expire */
-	FEATURE_DISKS = 12,       /* nodes report their disks, and can have weights */
-	FEATURE_FILE_GROUPS = 12, /* compressed files have the bodies of one group of accounts */
-	FEATURE_OPENID = 12,      /* accounts are linked to users of an identity provider */
-	PROTOCOL_NEWEST = 12,     /* the highest version above */
+	FEATURE_BAD_LINKS = 12,    /* nodes report bad links and slowness, which leaders avoid */
+	FEATURE_BINDING = 12,      /* accounts are bound to LDAP entries, and record departures */
+	FEATURE_REVOKED_APPS = 12, /* accounts remember their revoked application passwords */
+	FEATURE_GROUP_NAMES = 12,  /* LDAP groups whose names have slashes apply */
+	FEATURE_SET_ASIDE = 12,    /* the operator can set a node aside */
+	FEATURE_EXPIRY_TIME = 12,  /* records name the time by which receipts expire */
+	FEATURE_DISKS = 12,        /* nodes report their disks, and can have weights */
+	FEATURE_FILE_GROUPS = 12,  /* compressed files have the bodies of one group of accounts */
+	FEATURE_OPENID = 12,       /* accounts are linked to users of an identity provider */
+	PROTOCOL_NEWEST = 12,      /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */

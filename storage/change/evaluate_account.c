@@ -255,6 +255,8 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		revocation = logins_revoked_by(op);
 		if (outcome == TM__OUTCOME__DONE && eval_knows(e, FEATURE_CREDENTIALS))
 			logins_record_creator(row, op, e->now);
+		if (outcome == TM__OUTCOME__DONE && eval_knows(e, FEATURE_REVOKED_APPS))
+			logins_record_revoked(row, a->row, e->arena);
 		if (outcome == TM__OUTCOME__DONE && op->secure)
 			outcome = secure_settings(e, a, row, op);
 	}

@@ -114,6 +114,29 @@ static Tm__Outcome secure_logins(Tm__AccountRow *row, const Tm__ChangeAccount *o
 	return TM__OUTCOME__DONE;
 }
 
+static void append_revoked(Tm__AccountRow *row, char *hash)
+{
+	size_t slow = logins_is_from_elsewhere(hash);
+
+	for (size_t i = 0; slow > 0 && i < row->n_revoked_app_passwords; i++)
+		slow += logins_is_from_elsewhere(row->revoked_app_passwords[i]);
+	if (row->n_revoked_app_passwords < REVOKED_APP_PASSWORDS_MAX &&
+	    slow <= APP_PASSWORDS_FROM_ELSEWHERE_MAX)
+		row->revoked_app_passwords[row->n_revoked_app_passwords++] = hash;
+}
+
+void logins_record_revoked(Tm__AccountRow *row, const Tm__AccountRow *before, struct arena *a)
+{
+	row->revoked_app_passwords = arena_alloc(a, REVOKED_APP_PASSWORDS_MAX * sizeof(char *));
+	row->n_revoked_app_passwords = 0;
+	for (size_t i = 0; i < before->n_app_passwords; i++)
+		if (find(row, before->app_passwords[i]->name) == row->n_app_passwords)
+			append_revoked(row,
+				       arena_strdup(a, span_str(before->app_passwords[i]->hash)));
+	for (size_t i = 0; i < before->n_revoked_app_passwords; i++)
+		append_revoked(row, arena_strdup(a, span_str(before->revoked_app_passwords[i])));
+}
+
 void logins_record_creator(Tm__AccountRow *row, const Tm__ChangeAccount *op, int64_t now)
 {
 	static char unknown[] = "";

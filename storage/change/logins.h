@@ -12,7 +12,7 @@
 /* A wrong password is compared with each application password: at once with those that this server
  * has made, but with one that came from another server for up to a second. So an account can have
  * only some of these. */
-enum { APP_PASSWORDS_FROM_ELSEWHERE_MAX = 5 };
+enum { APP_PASSWORDS_FROM_ELSEWHERE_MAX = 5, REVOKED_APP_PASSWORDS_MAX = 50 };
 bool logins_is_from_elsewhere(const char *hash);
 
 /* Is it something that nodes before FEATURE_LOGINS would misunderstand? */
@@ -23,6 +23,9 @@ bool logins_are_new(const Tm__ChangeAccount *op);
 Tm__Outcome logins_change(Tm__AccountRow *row, const Tm__ChangeAccount *op, struct arena *a,
 			  int64_t now);
 
+/* Adds the application passwords that `before` has and `row` lacks to the row's revoked ones. It
+ * keeps REVOKED_APP_PASSWORDS_MAX, of which APP_PASSWORDS_FROM_ELSEWHERE_MAX may be slow. */
+void logins_record_revoked(Tm__AccountRow *row, const Tm__AccountRow *before, struct arena *a);
 /* Records who has made the credential that logins_change() has just added, if it has added one. */
 void logins_record_creator(Tm__AccountRow *row, const Tm__ChangeAccount *op, int64_t now);
 /* Returns whether the account has a local password. */

@@ -140,7 +140,7 @@ def test_a_local_password_and_a_local_block_prevail(site: LdapSite, slapd: Slapd
     slapd.add_user("barred")
     site.server.admin.checked("POST", "/accounts", {"name": "barred@example.org", "password": None,
                                                     "blocked": "Unpaid"})
-    assert [site.log_in("barred@example.org"), site.log_in("barred")] == [FAILED, BLOCKED]
+    assert [site.log_in("barred@example.org"), site.log_in("barred")] == [FAILED, FAILED]
 
 
 def test_the_quota_follows_the_entry(site: LdapSite, slapd: Slapd) -> None:
@@ -167,6 +167,34 @@ def test_groups_grant_access_from_the_first_login(site: LdapSite, slapd: Slapd) 
         second.login("sam@example.org", "pw")
         assert second.cmd(examine).no
         assert first.read_response().name == "BYE"
+
+
+def test_a_slash_in_the_name_of_a_group_becomes_a_hyphen(site: LdapSite, slapd: Slapd) -> None:
+    add_group(slapd, "R&D / S\u00fcd (neu)", slapd.add_user("rita"))
+    name = "r&d---s\u00fcd-(neu)"
+    with site.connect() as owner, site.connect() as member:
+        member.login("rita", "pw")
+        owner.login("joe", "pw")
+        owner.okay("SETACL INBOX ", imapc.Lit(("$" + name).encode()), " lr")
+        member.okay('EXAMINE "Other Users/%s/INBOX"' % JOE)
+    assert site.accounts()["rita@example.org"]["groups"] == [name]
+
+
+@pytest.mark.parametrize("options, groups", [
+    ({}, "team"), ({"indirect-groups": True}, "all department team unix unix-users"),
+    ({"indirect-groups": True, "group-filter": "(&(!(cn=unix))(|(member=%D)(memberUid=%U)))"},
+     "all department team"),
+    ({"indirect-groups": True, "group-filter": "memberUid=%U"}, "unix")])
+def test_indirect_groups(new_slapd: NewSlapd, options: Any, groups: str) -> None:
+    slapd = new_slapd()
+    team = add_group(slapd, "team", slapd.add_user("kim", gidNumber="7"), "cn=all," + BASE)
+    add_group(slapd, "all", add_group(slapd, "department", team))
+    add_group(slapd, "others", user_dn("joe"))
+    slapd.add("cn=unix," + BASE, objectClass="posixGroup", gidNumber="7")
+    add_group(slapd, "unix-users", "cn=unix," + BASE)
+    with LdapSite([slapd.url], **{**MAPPINGS, **options}) as site:
+        assert site.log_in("kim") == "OK"
+        assert site.accounts()["kim@example.org"]["groups"] == groups.split()
 
 
 def test_an_account_that_is_only_an_alias_gets_no_groups(site: LdapSite, slapd: Slapd) -> None:

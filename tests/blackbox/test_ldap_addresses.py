@@ -91,6 +91,15 @@ def test_an_address_overrides_no_account_alias_or_user(site, slapd):
         assert recipient(site, address) == owner
 
 
+def test_a_second_mail_value_does_not_lock_out_the_user_whom_it_names(site, slapd):
+    slapd.add_user("assistant", mail=["assistant@example.org", "boss@example.org"],
+                   userPassword="other")
+    slapd.add_user("boss")
+    assert site.log_in("boss@example.org") == "OK"
+    assert site.log_in("boss@example.org", "other") == "AUTHENTICATIONFAILED"
+    assert recipient(site, "boss@example.org") == "boss@example.org"
+
+
 def test_an_address_precedes_the_catch_all(site, slapd):
     add_domain(site.server.admin, "all.example", catch_all=[ANN])
     slapd.add_user("lee", proxyAddresses="smtp:lee@all.example")

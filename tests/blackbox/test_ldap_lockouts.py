@@ -1,8 +1,11 @@
 """Tidemark sends no bind that a directory would count against a user without need."""
 import contextlib
 import pathlib
+import re
 import shlex
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -13,6 +16,8 @@ from lib.waiting import wait_until
 pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 FAILED, UNAVAILABLE = "AUTHENTICATIONFAILED", "UNAVAILABLE"
 DECOY = "cn=tidemark-unknown-user," + BASE
+# A hash that takes slapd about a third of a second, and that no password fits.
+SLOW_HASH = "{CRYPT}$6$rounds=1000000$salt$" + "x" * 86
 
 
 @pytest.fixture
@@ -39,7 +44,7 @@ def slapd():
 
 @pytest.fixture(scope="module")
 def site(slapd):
-    with LdapSite([slapd.tls_url]) as site:
+    with LdapSite([slapd.tls_url], filter="(|(mail=%u)(uid=%u))") as site:
         yield site
 
 
@@ -71,6 +76,103 @@ def test_the_right_password_works_as_soon_as_a_lockout_ends(site, slapd):
     assert site.log_in("locked@example.org") == "OK"
 
 
+def test_a_valid_application_password_needs_no_bind_under_any_name(site, slapd):
+    dn = slapd.add_user("valid", mail=["valid@example.org", "second@example.org"])
+    assert site.deliver("valid@example.org") == 250
+    app = site.app_password("valid@example.org")
+    assert {site.log_in(name, app) for name in ("valid", "second@example.org")} == {"OK"}
+    with site.connect() as c:
+        assert c.authenticate("LOGIN", b"valid", app.encode()).ok
+    assert site.log_in("nobody", app) == FAILED and binds(slapd, dn) == 0
+
+
+def test_revoked_application_passwords_never_reach_the_directory(site, slapd):
+    dn, name, admin = slapd.add_user("robbed"), "robbed@example.org", site.server.admin
+    page = "/accounts/" + name
+    assert site.deliver(name) == 250
+    revoked = [site.app_password(name)]
+    admin.checked("DELETE", page + "/app-passwords/phone")
+    revoked += [site.app_password(name), "secret"]
+    admin.checked("POST", page + "/app-passwords",
+                  {"name": "imported", "hash": "{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="})
+    admin.checked("POST", page + "/secure", {})
+    assert site.server.stop() == 0
+    site.server.start()
+    assert {site.log_in(login, app) for login in (name, "robbed") for app in revoked} == {FAILED}
+    assert binds(slapd, dn) == 0
+    assert "revoked-app-password" in str(admin.checked("GET", page)["failures"])
+    assert site.log_in("robbed") == "OK"
+
+
+def test_revocations_are_recorded_only_after_finalize(new_slapd):
+    slapd, name = new_slapd(), "joe@example.org"
+    with LdapSite([slapd.tls_url], env={"TIDEMARK_PROTOCOL": "11"}) as site:
+        assert site.deliver(name) == 250
+        early = site.app_password(name)
+        site.server.admin.checked("DELETE", "/accounts/%s/app-passwords/phone" % name)
+        late = site.app_password(name)
+        assert site.server.stop() == 0
+        del site.server.env["TIDEMARK_PROTOCOL"]
+        site.server.start()
+        site.server.admin.checked("DELETE", "/accounts/%s/app-passwords/phone" % name)
+        assert site.log_in(name, late) == FAILED and binds(slapd, user_dn("joe")) == 0
+        assert site.log_in(name, early) == FAILED and binds(slapd, user_dn("joe")) == 1
+
+
+def test_parallel_connections_with_an_old_password_cost_one_bind(new_slapd):
+    slapd = new_slapd()
+    dn = slapd.add_user("slow", userPassword=SLOW_HASH)
+    with LdapSite([slapd.tls_url], {"timeout": "60s"}) as site, ThreadPoolExecutor(3) as pool:
+        assert set(pool.map(site.log_in, ["slow@example.org"] * 3)) == {FAILED}
+    assert binds(slapd, dn) == 1
+
+
+def test_an_unknown_name_takes_as_long_as_a_slow_refusal(new_slapd):
+    def seconds(name):
+        began = time.monotonic()
+        assert site.log_in(name) == FAILED
+        return time.monotonic() - began
+
+    slapd = new_slapd()
+    slapd.add_user("slow", userPassword=SLOW_HASH)
+    with LdapSite([slapd.tls_url], {"timeout": "60s"}) as site:
+        seconds("slow@example.org")
+        refusal = re.compile(r"tag=97 err=49 .*etime=(\S+) ")
+        wait_until(lambda: refusal.search(slapd.log()))
+        bind = float(refusal.search(slapd.log())[1])
+        assert bind > 0.05
+        for name in "nobody@example.org", "slow@example.org":
+            assert seconds(name) >= min(bind, 1) / 2
+
+
+@pytest.mark.parametrize("cache", ["0s", "1h"])
+def test_every_failure_costs_the_same_requests(new_slapd, cache):
+    def requests():
+        lines = [line for line in slapd.log().splitlines() if "tidemark-probe" not in line]
+        return [sum("SRCH base" in line for line in lines),
+                sum(" method=" in line and SERVICE not in line for line in lines)]
+
+    def cost_since(before):
+        return [now - earlier for now, earlier in zip(requests(), before)]
+
+    slapd = new_slapd()
+    for uid in "unseen", "local":
+        slapd.add_user(uid)
+    with LdapSite([slapd.tls_url], {"cache": cache}, filter="(|(mail=%u)(uid=%u))") as site:
+        site.server.admin.add("local@example.org", "own")
+        assert site.log_in("joe") == "OK"
+        for uid in "joe", "unseen", "local", "nobody":
+            for name in uid, uid + "@example.org":
+                for password in "wrong", "wrong", "x" * 2000:
+                    before = requests()
+                    assert site.log_in(name, password) == FAILED
+                    assert cost_since(before) == [2, 1], (name, password)
+        with site.connect() as c:  # Nor may the prompt for the password wait for the directory.
+            before, costs = requests(), []
+            c.authenticate("LOGIN", b"nobody", lambda _: costs.append(cost_since(before)) or b"x")
+            assert costs == [[0, 0]]
+
+
 @pytest.mark.parametrize("name, settings", [
     ("local", {"password": "a local password"}), ("blocked", {"blocked": "On leave"}),
     ("distant", {"networks": ["192.0.2.0/24"]})])
@@ -78,8 +180,19 @@ def test_a_login_that_cannot_succeed_costs_only_a_decoy(site, slapd, name, setti
     dn, address = slapd.add_user(name), name + "@example.org"
     site.server.admin.checked("POST", "/accounts", {"name": address, "password": None, **settings})
     decoys = binds(slapd, DECOY)
-    assert [site.log_in(address, password) for password in ("a", "b", "pw")] == [FAILED] * 3
-    assert (binds(slapd, dn), binds(slapd, DECOY) - decoys) == (0, 3)
+    for login in address, name:
+        assert [site.log_in(login, password) for password in ("a", "b", "pw")] == [FAILED] * 3
+    assert site.log_in(name, "a local password") == FAILED
+    assert (binds(slapd, dn), binds(slapd, DECOY) - decoys) == (0, 7)
+
+
+def test_a_second_factor_keeps_mail_logins_from_the_directory(site, slapd):
+    dn, name = slapd.add_user("careful"), "careful@example.org"
+    assert site.deliver(name) == 250
+    site.server.admin.checked("PUT", "/accounts/%s/second-factor" % name,
+                              {"secret": "A" * 27 + "=", "recovery_hashes": ""})
+    assert {site.log_in("careful", password) for password in ("a", "pw")} == {FAILED}
+    assert site.log_in("careful", site.app_password(name)) == "OK" and binds(slapd, dn) == 0
 
 
 def test_only_the_right_password_is_reported_as_expired(site, slapd):
@@ -91,7 +204,10 @@ def test_only_the_right_password_is_reported_as_expired(site, slapd):
 
 def test_a_mistyped_password_of_the_service_account_is_sent_once(new_slapd):
     first, second = new_slapd(), new_slapd()
-    with LdapSite([first.tls_url, second.tls_url], secret="mistyped") as site:
+    first.replace(SERVICE, "userPassword", SLOW_HASH)
+    with LdapSite([first.tls_url, second.tls_url], {"timeout": "60s"}, "mistyped") as site, \
+            ThreadPoolExecutor(6) as pool:
+        assert set(pool.map(site.deliver, ["u%d@example.org" % i for i in range(6)])) == {451}
         site.server.wait_log("refuses the service account")
         assert {site.log_in("joe@example.org") for _ in range(3)} == {UNAVAILABLE}
         assert site.deliver("joe@example.org") == 451

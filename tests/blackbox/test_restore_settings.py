@@ -53,6 +53,7 @@ REPORTED = {"DirectoryRow": "token push"}
 # These are compared, but in another form, or no request of this test sets them.
 COMPARED = {
     "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain paused block_pauses "
+                  "revoked_app_passwords "
                   "disabled_elsewhere binding provider_link",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}

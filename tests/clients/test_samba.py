@@ -8,13 +8,17 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from typing import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, Iterator
 
 import pytest
+import yaml
 
+from lib.mtac import add_domain
 from lib.mtas import contents, unpacked
 from lib.server import ROOT, certificates, issue
-from lib.slapd import BASE, LdapSite, accepts_connections
+from lib.slapd import LdapSite, accepts_connections
 from lib.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only]
@@ -58,19 +62,24 @@ class Samba:
                   "--dns-backend=NONE", "--host-name=dc", "--host-ip=" + ADDRESS,
                   "--adminpass=" + PASSWORD)
 
-    def tool(self, *arguments: str) -> None:
+    def tool(self, *arguments: str) -> str:
         done = subprocess.run([*self.enter, "/usr/bin/samba-tool", *arguments, "-s", self.config],
                               text=True, capture_output=True)
         assert done.returncode == 0, done.stderr[-3000:]
+        return done.stdout
+
+    def failed_binds(self, name: str) -> int:
+        return int(re.findall(r"badPwdCount: (\d+)", self.tool("user", "show", name))[0])
 
     def add_user(self, name: str, *options: str) -> None:
         self.tool("user", "add", name, PASSWORD, "--mail-address=%s@example.org" % name, *options)
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def samba() -> Iterator[Samba]:
     with tempfile.TemporaryDirectory(prefix="tidemark-samba-") as folder:
         s = Samba(folder)
+        s.add_user("tidemark")
         with open(folder + "/output", "w") as output:
             process = subprocess.Popen(
                 [*s.enter, "/usr/sbin/samba", "-i", "-M", "single", "-s", s.config],
@@ -84,12 +93,15 @@ def samba() -> Iterator[Samba]:
             process.communicate()
 
 
-def filter_in_the_manual() -> str:
-    return str(re.findall(r" filter: (.*)", contents(ROOT + "/docs/accounts.md"))[0])
+def options_in_the_manual() -> dict[str, Any]:
+    manual = contents(ROOT + "/docs/accounts.md")
+    example = re.findall(r"^   ldap:\n(?:     .*\n)+", manual, re.M)[0]
+    options = yaml.safe_load(example)["ldap"]
+    options["bind_dn"] = options.pop("bind-dn")
+    return {name: options[name] for name in options.keys() - {"servers", "ca", "password-file"}}
 
 
 def test_active_directory(samba: Samba) -> None:
-    samba.add_user("tidemark")
     samba.add_user("joe")
     samba.add_user("ann", "--must-change-at-next-login")
     for group, member in (("Sales Team", "joe"), ("Staff", "Sales Team")):
@@ -97,16 +109,14 @@ def test_active_directory(samba: Samba) -> None:
         samba.tool("group", "addmembers", group, member)
     samba.tool("contact", "add", "Joe at home", "--mail-address=joe@example.org")
     samba.tool("domain", "passwordsettings", "set", "--account-lockout-threshold=5")
-    options = {"bind_dn": "tidemark@example.org", "base": BASE,
-               "filter": filter_in_the_manual(),
-               "group-filter": "(member:1.2.840.113556.1.4.1941:=%D)"}
+    options = options_in_the_manual()
     joe = "joe@example.org"
     for scheme in ("ldap", "ldaps"):
         with LdapSite(["%s://%s" % (scheme, ADDRESS)], {"timeout": "60s"}, PASSWORD,
                       **options) as site:
             assert [site.deliver(joe), site.deliver("nobody@example.org")] == [250, 550]
             assert site.log_in("JOE", PASSWORD) == "OK", site.server.log_tail()
-            assert site.accounts()[joe]["groups"] == ["sales-team", "staff"]
+            assert site.accounts()[joe]["groups"] == "domain-users sales-team staff users".split()
             for name, password in (("joe", ""), ("joe", "wrong"), ("ann", "wrong"),
                                    ("j*@example.org", PASSWORD), ("nobody", PASSWORD)):
                 assert site.log_in(name, password) == "AUTHENTICATIONFAILED"
@@ -124,3 +134,49 @@ def test_active_directory(samba: Samba) -> None:
             assert site.log_in(joe, "wrong") == "AUTHENTICATIONFAILED"
             assert site.deliver(joe) == 250
         samba.tool("user", "enable", "joe")
+
+
+def test_further_addresses_and_contacts(samba: Samba, tmp_path: Path) -> None:
+    samba.add_user("kim")
+    samba.tool("contact", "add", "Supplier", "--mail-address=supplier@example.org")
+    for kind, name in ("user", "kim"), ("contact", "Supplier"):
+        editor = tmp_path / "editor"
+        editor.write_text("#!/bin/sh\nsed -i '1a proxyAddresses: SMTP:%s.Work@example.org\\n"
+                          "proxyAddresses: smtp:both@example.org' $1\n" % name)
+        editor.chmod(0o755)
+        samba.tool(kind, "edit", name, "--editor=%s" % editor)
+    with LdapSite(["ldaps://" + ADDRESS], {"timeout": "60s"}, PASSWORD,
+                  **options_in_the_manual()) as site:
+        add_domain(site.server.admin, "example.org")
+        assert [site.deliver(local + "@example.org") for local in (
+            "kim.work", "both", "supplier", "supplier.work")] == [250, 250, 550, 550]
+        assert {name: a["messages"] for name, a in site.accounts().items()}["kim@example.org"] == 2
+        assert "supplier@example.org" not in site.accounts()
+
+
+def test_the_directory_counts_only_binds_that_are_needed(samba: Samba) -> None:
+    for name in "lee", "blocked", "local":
+        samba.add_user(name)
+    samba.tool("domain", "passwordsettings", "set", "--account-lockout-threshold=3")
+    lee, options = "lee@example.org", options_in_the_manual()
+    with LdapSite(["ldaps://" + ADDRESS], {"timeout": "60s"}, PASSWORD, **options) as site:
+        admin = site.server.admin
+        admin.add("local@example.org", "own")
+        admin.checked("POST", "/accounts",
+                      {"name": "blocked@example.org", "password": None, "blocked": "On leave"})
+        assert site.deliver(lee) == 250
+        app = site.app_password(lee)
+        assert site.log_in("lee", app) == "OK"
+        admin.checked("POST", "/accounts/%s/secure" % lee, {})
+        for name, password in ("lee", app), ("blocked", "old"), ("local", "old"):
+            for login in name, name + "@example.org":
+                assert site.log_in(login, password) == "AUTHENTICATIONFAILED"
+            assert samba.failed_binds(name) == 0
+        with ThreadPoolExecutor(6) as pool:
+            assert set(pool.map(site.log_in, ["lee", lee] * 3, ["old"] * 6)) == {
+                "AUTHENTICATIONFAILED"}
+        assert samba.failed_binds("lee") == 1 and site.log_in("lee", PASSWORD) == "OK"
+    with LdapSite(["ldaps://" + ADDRESS], {"timeout": "60s"}, "mistyped", **options) as site, \
+            ThreadPoolExecutor(8) as pool:
+        assert set(pool.map(site.deliver, ["u%d@example.org" % i for i in range(8)])) == {451}
+        assert samba.failed_binds("tidemark") == 1

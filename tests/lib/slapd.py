@@ -159,7 +159,7 @@ class LdapSite:
             json.dumps({name: value for name, value in {
                 "servers": servers, "ca": s.path("ca.pem"), "base": BASE, "bind_dn": SERVICE,
                 "password-file": s.path("ldap.secret"), **ldap}.items() if value is not None}))
-        s.env["TIDEMARKD_AUTH_FAILURE_DELAY"] = "0"
+        s.env["TIDEMARKD_AUTH_FAILURE_DELAY"] = s.env["TIDEMARKD_AUTH_FAILURE_DELAY_MAX"] = "0"
         s.start()
 
     def __enter__(self) -> "LdapSite":

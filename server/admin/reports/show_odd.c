@@ -165,6 +165,7 @@ static const char *reason_of(const char *what)
 		{ "other-server", "the external authentication server did not answer" },
 		{ "needs-app-password",
 		  "an application password is needed because of the second factor" },
+		{ "revoked-app-password", "the application password has been revoked" },
 		{ "needs-main-password", "an application password cannot open the console" },
 		{ "code", "the password was right, but the second factor was not" },
 		{ "refused-elsewhere", "the external authentication server rejected the login" },

@@ -16,6 +16,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/name_style.h"
 #include "storage/change/domain_rows.h"
+#include "storage/change/logins.h"
 #include "storage/change/provider_link.h"
 #include "storage/change/second_factor.h"
 
@@ -38,7 +39,12 @@ static bool has_valid_credentials(const Tm__AccountRow *row)
 		if (password_hash_fault(span_str(row->app_passwords[i]->hash)) != NULL ||
 		    scope_name(row->app_passwords[i]->scope) == NULL)
 			return false;
-	return row->n_app_passwords <= APP_PASSWORDS_MAX && row->n_verifiers <= SCRAM_HASHES &&
+	for (size_t i = 0; i < row->n_revoked_app_passwords; i++)
+		if (password_hash_fault(span_str(row->revoked_app_passwords[i])) != NULL)
+			return false;
+	return row->n_app_passwords <= APP_PASSWORDS_MAX &&
+	       row->n_revoked_app_passwords <= REVOKED_APP_PASSWORDS_MAX &&
+	       row->n_verifiers <= SCRAM_HASHES &&
 	       (row->hash[0] == '\0' || password_hash_fault(span_str(row->hash)) == NULL) &&
 	       (row->provider_link == NULL || provider_link_is_valid(row->provider_link)) &&
 	       (row->second_factor == NULL || second_factor_is_valid(row->second_factor));

@@ -10,6 +10,7 @@ const ROWS_AT_FIRST = 8;
 const LOGIN_FAILURES = {
   password: 'Wrong password',
   'no-account': 'No such account',
+  'revoked-app-password': 'A revoked application password',
   'needs-app-password': 'An application password is needed because of the second factor',
   'needs-main-password': 'An application password cannot open the console',
   code: 'The password was right, but the second factor was not',

@@ -19,6 +19,7 @@ REASONS = {  # of a login that failed
     "password": "wrong password",
     "no-account": "no such account",
     "needs-app-password": "an application password is needed because of the second factor",
+    "revoked-app-password": "a revoked application password",
     "needs-main-password": "an application password cannot open the console",
     "code": "the password was right, but the second factor was not",
     "refused-elsewhere": "rejected by the external authentication server",
