@@ -5,6 +5,7 @@ from lib.backups import Place
 from lib.guard_site import Site
 from lib.jmap_mail import Mail
 from lib.jmap_sharing import Team
+from lib.queue_workers import worker_with_clock
 from shared_boxes import People
 
 
@@ -32,6 +33,21 @@ def site():
     site = Site()
     yield site
     site.close()
+
+
+@pytest.fixture
+def new_worker(server, account):
+    """new_worker(ahead=seconds, **options): the example worker of docs/queues.md, in this process
+    and with its own `clock`."""
+    made = []
+
+    def make(scheme="imap", user=account, ahead=0, **options):
+        url = "%s://localhost:%d" % (scheme, server.ports[scheme])
+        made.append(worker_with_clock(ahead, [url], user.name, user.password, **options))
+        return made[-1]
+    yield make
+    for worker in made:
+        worker.sock.close()
 
 
 @pytest.fixture

@@ -1,12 +1,15 @@
 """docs/queues.md: its commands, its traps and its example worker, on one node.
+test_queue_times.py has the worker's leases, delays and signals, and
 tests/cluster/test_queue_worker.py kills workers and nodes."""
+import imaplib
 import json
 import os
 import re
-import runpy
+import ssl
 import subprocess
 import sys
 import threading
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -16,44 +19,40 @@ from lib.jmap_mail import Mail
 from lib.jmapc import CORE, MAIL, serve
 from lib.mails import simple_mail
 from lib.push_service import Device, PushService, push_section
-from lib.server import ROOT
+from lib.queue_workers import EXAMPLE, PAGE, due, never, reasons
 from lib.waiting import wait_until
 from tidemark.bench.queue_tidemark import WORKER
-from tidemark.machine import read
 
 pytestmark = pytest.mark.tidemark_only
-PAGE = read(os.path.join(ROOT, "docs", "queues.md"))
-LIST, CLAIM, READ, COMPLETE, REMOVE = re.findall(r"`(UID (?:FETCH|STORE|EXPUNGE) .*?)`", PAGE)
+LIST, CLAIM, READ, COMPLETE, REMOVE, WINDOW = re.findall(
+    r"`(UID (?:FETCH|STORE|EXPUNGE) .*?)`", PAGE.replace(" DUE)", " due-2e9)"))
 JMAP_CLAIM, SUBSCRIBE, VERIFY = re.findall(r"```json\n(.*?)```", PAGE, re.S)
-EXAMPLE = runpy.run_path(WORKER)
 
 
 def filled(template: str, **values: object) -> str:
     return re.sub(r"\w+", lambda word: str(values.get(word[0], word[0])), template)
 
 
-@pytest.fixture
-def new_worker(server, account):
-    made = []
-
-    def make(scheme="imap", user=account, **options):
-        url = "%s://localhost:%d" % (scheme, server.ports[scheme])
-        made.append(EXAMPLE["Worker"]([url], user.name, user.password, **options))
-        return made[-1]
-    yield make
-    for worker in made:
-        worker.sock.close()
+def append_jobs(c, count: int, flags: str = "", size: int = 3) -> None:
+    c.okay("APPEND INBOX" + " (%s) {%d+}\r\n%s\r\n" % (flags, size, "x" * (size - 2)) * count)
 
 
-def never(job: bytes) -> None:
-    pytest.fail("the worker has processed %r" % job)
+def round_trips(worker) -> list[tuple[bytes, ...]]:
+    """Returns a list that receives the commands of each further round trip."""
+    trips, exchange = [], worker.exchange
+
+    def record(*commands: bytes, **options) -> object:
+        trips.append(commands)
+        return exchange(*commands, **options)
+    worker.exchange = record
+    return trips
 
 
 def test_the_commands_of_the_page_complete_a_job(pair) -> None:
     a, b = pair(1, enable="QRESYNC")
     claim = filled(CLAIM, uid=1, modseq=a.okay(LIST).by_uid()[1]["MODSEQ"][0])
     won = a.okay(claim).by_uid()[1]
-    assert set(won["FLAGS"]) - {"\\Recent"} == {"try-1", "worker-7f3a"}
+    assert set(won["FLAGS"]) - {"\\Recent"} == {"try-1", "worker-7f3a", "due-2e9"}
     lost = b.okay(claim.replace("7f3a", "0000"))
     assert lost.code == "MODIFIED" and "worker-0000" not in lost.by_uid()[1]["FLAGS"]
     assert a.okay(filled(READ, uid=1)).by_uid()[1]["BODY[]"]
@@ -61,6 +60,26 @@ def test_the_commands_of_the_page_complete_a_job(pair) -> None:
     assert "job-done" in done["FLAGS"]
     b.okay(filled(REMOVE, uid=1))
     assert a.okay(LIST).by_uid() == {}
+
+
+def test_the_window_of_the_page_has_ten_jobs_and_no_claims_of_others(pair) -> None:
+    a, b = pair(0, enable="QRESYNC")
+    append_jobs(a, 750)
+    a.okay(re.search(r"`(NOTIFY .*?)`", PAGE)[1])
+    b.okay("UID STORE 1 FLAGS (try-1)")
+    assert list(a.okay(WINDOW).by_uid()) == list(range(731, 741))
+
+
+def test_the_producer_of_the_page_adds_a_delayed_job(server, account, new_worker,
+                                                     monkeypatch) -> None:
+    monkeypatch.setenv("SSL_CERT_FILE", server.path("ca.pem"))
+    before = time.time()
+    exec(re.search(r"```python\n(.*?)```", PAGE, re.S)[1],
+         dict(imaplib=imaplib, ssl=ssl, time=time, HOST="localhost", PORT=server.ports["imaps"],
+              USER=account.name, PASSWORD=account.password))
+    worker = new_worker()
+    worker.list_oldest()
+    assert before + 59 < worker.jobs[1].due <= time.time() + 60
 
 
 def test_trap_a_late_select_lets_a_second_claim_succeed(pair) -> None:
@@ -96,32 +115,42 @@ def test_trap_two_guests_both_win_seen(people, connect, new_account, flag, winne
 
 
 @pytest.mark.parametrize("is_executed", [False, True])
-@pytest.mark.parametrize("step", [b"(try-1", b"job-done"])
+@pytest.mark.parametrize("step", [b"try-1", b"job-done"])
 def test_the_worker_finds_out_what_a_lost_store_did(new_worker, c, fill, step, is_executed) -> None:
-    jobs, worker, processed = fill(c), new_worker(), []
+    jobs, worker, processed = fill(c, n=2), new_worker(), []
     exchange = worker.exchange
 
-    def lose_once(text: bytes, idle: float = 0) -> object:
-        if step not in text:
-            return exchange(text, idle)
+    def lose_once(*commands: bytes, **options) -> object:
+        if step not in commands[0]:
+            return exchange(*commands, **options)
         worker.exchange = exchange
         if is_executed:
             c.select()
-            c.okay(text.decode())
+            for command in commands:
+                c.okay(command.decode())
         raise ConnectionError("lost by the test")
     worker.exchange = lose_once
-    worker.step(processed.append)
-    assert worker.exchange is exchange and processed == jobs
+    while len(processed) < len(jobs):
+        worker.step(processed.append, 2)
+    assert worker.exchange is exchange and sorted(processed) == sorted(jobs)
     assert c.select().one("EXISTS").number == 0
 
 
 def test_a_worker_whose_job_was_taken_over_does_not_complete_it(new_worker, c, fill,
                                                                 caplog) -> None:
     caplog.set_level("INFO")
-    jobs, late, successor, processed = fill(c), new_worker(), new_worker(lease=0), []
+    jobs, late, successor, processed = fill(c), new_worker(), new_worker(ahead=100), []
     late.step(lambda job: successor.step(processed.append))
     assert processed == jobs
-    assert caplog.messages == ["job 1 completed", "job 1 outlasted its lease"]
+    assert caplog.messages == ["job 1 failed in attempt 1: the lease has expired",
+                               "job 1 completed", "job 1 outlasted its lease"]
+
+
+def test_a_reader_of_the_mailbox_does_not_end_a_claim(new_worker, c, fill) -> None:
+    fill(c)
+    c.select()
+    new_worker().step(lambda job: c.okay("FETCH 1 BODY[]"))
+    assert c.select().one("EXISTS").number == 0
 
 
 def test_the_worker_speaks_tls(new_worker, server, c, fill, monkeypatch) -> None:
@@ -131,22 +160,10 @@ def test_the_worker_speaks_tls(new_worker, server, c, fill, monkeypatch) -> None
     assert processed == jobs
 
 
-def test_a_job_that_keeps_failing_is_moved(new_worker, c, fill) -> None:
-    jobs, worker, attempts = fill(c), new_worker(lease=0), []
-
-    def fail(job: bytes) -> None:
-        attempts.append(job)
-        raise ValueError
-    for _ in range(5):
-        worker.step(fail)
-    assert attempts == 3 * jobs and c.select().one("EXISTS").number == 0
-    c.select("Failed")
-    assert c.okay("UID FETCH 1 BODY[]").by_uid()[1]["BODY[]"] == jobs[0]
-
-
-def test_a_job_that_was_completed_is_only_removed(new_worker, c, fill) -> None:
-    fill(c, flags="\\Deleted job-done worker-0")
-    new_worker(lease=0).step(never)
+@pytest.mark.parametrize("deadline, lease", [("due-1e9", 60), ("", 0)])
+def test_a_job_that_was_completed_is_only_removed(new_worker, c, fill, deadline, lease) -> None:
+    fill(c, flags=("\\Deleted job-done worker-0 " + deadline).strip())
+    new_worker(lease=lease).step(never)
     assert c.select().one("EXISTS").number == 0
 
 
@@ -180,11 +197,27 @@ def test_a_guest_works_only_with_the_rights_for_its_flags(new_worker, people, ri
             worker.step(never)
 
 
+@pytest.mark.parametrize("rights, recorded", [("rwte", {}), ("rwten", {1: "no\r\nluck"})])
+def test_a_refused_reason_does_not_stop_the_worker(new_worker, people, rights, recorded) -> None:
+    people.give(rights)
+    people.owner.select("Box")
+    people.owner.okay("STORE 2:* +FLAGS (due-9e9)")
+
+    def fail(job: bytes) -> None:
+        raise ValueError("no\r\nluck")
+    new_worker(user=people.guest_account, mailbox=people.box.strip('"')).step(fail)
+    assert reasons(people.owner, "Box") == recorded
+    flags = people.owner.okay(LIST).by_uid()[1]["FLAGS"]
+    assert "try-1" in flags and not any(flag.startswith("worker-") for flag in flags)
+
+
 @pytest.mark.parametrize("password, arguments, complaint", [
     ("", "true", "set IMAP_PASSWORD"),
     ("pw", "no-such-command", "COMMAND must"),
     ("pw", "--server=imapz://127.0.0.1:{port} true", "--server must"),
     ("pw", "--lease=0 true", "--lease must"),
+    ("pw", "--timeout=nan true", "--timeout must"),
+    ("pw", "--attempts=100 true", "--attempts must"),
     ("pw", "--failed=inbox true", "--failed must")])
 def test_wrong_arguments_end_the_worker_before_it_claims(server, monkeypatch, capsys, password,
                                                          arguments, complaint) -> None:
@@ -216,7 +249,7 @@ def test_the_program_hides_the_password_and_ends_with_one_line(server, account, 
 
 
 def test_the_worker_looks_beyond_claimed_jobs_and_then_waits(new_worker, c, fill) -> None:
-    c.okay("APPEND INBOX" + " (try-1 worker-0) {3+}\r\nx\r\n" * (EXAMPLE["SPREAD"] + 1))
+    append_jobs(c, EXAMPLE["HEAD"] + 1, "try-1 worker-0 due-9e9")
     worker, processed = new_worker(), []
 
     def work() -> None:
@@ -224,10 +257,76 @@ def test_the_worker_looks_beyond_claimed_jobs_and_then_waits(new_worker, c, fill
             worker.step(processed.append)
     thread = threading.Thread(target=work, daemon=True)
     thread.start()
-    wait_until(lambda: len(worker.jobs) > EXAMPLE["SPREAD"] and not worker.has_more)
+    wait_until(lambda: len(worker.jobs) > EXAMPLE["HEAD"])
     jobs = fill(c)
     thread.join(EXAMPLE["TIMEOUT"] / 2)
     assert processed == jobs
+
+
+def test_a_backlog_costs_less_than_two_round_trips_per_job(new_worker, c) -> None:
+    append_jobs(c, 400)
+    worker, processed = new_worker(), []
+    worker.clock.is_frozen = True
+    trips = round_trips(worker)
+    while len(processed) < 200:
+        worker.step(processed.append, EXAMPLE["WINDOW"])
+    assert len(trips) < 1.6 * len(processed)
+    assert c.select().one("EXISTS").number == 400 - len(processed)
+
+
+@pytest.mark.parametrize("size", [EXAMPLE["SMALL"], 3 * EXAMPLE["SMALL"]])
+def test_large_jobs_arrive_whole_and_end_the_prefetching(new_worker, c, size) -> None:
+    append_jobs(c, 1)
+    worker, processed = new_worker(), []
+    worker.step(processed.append)
+    append_jobs(c, 25, size=size)
+    trips = round_trips(worker)
+    while len(processed) < 26:
+        worker.step(processed.append, EXAMPLE["WINDOW"])
+    assert list(map(len, processed)) == [3] + 25 * [size]
+    assert sum(b"PEEK[]<" in trip[0] for trip in trips) == 1
+
+
+def test_overdue_jobs_pass_a_backlog_at_the_next_listing(new_worker, c) -> None:
+    """The worker has listed them as free, and hears nothing of their claims."""
+    append_jobs(c, 1500)
+    append_jobs(c, 30, size=4)
+    worker, processed = new_worker(), []
+    worker.clock.is_frozen = True
+    worker.step(len, EXAMPLE["WINDOW"])
+    c.select()
+    c.okay("UID STORE 1501:1515 FLAGS (try-1 worker-0 %s)" % due(worker.clock.time() + 1))
+    c.okay("UID STORE 1516:1530 FLAGS (%s)" % due(worker.clock.time() + 1))
+    worker.clock.ahead += 4
+    while len(processed) < 30:
+        worker.step(processed.append, EXAMPLE["WINDOW"])
+    assert list(map(len, processed)) == 30 * [4]
+
+
+def test_one_job_wakes_few_idle_workers(new_worker, c) -> None:
+    workers, processed = [new_worker() for _ in range(20)], []
+    trips = [round_trips(worker) for worker in workers]
+
+    def work(worker) -> None:
+        while worker.stop_at == float("inf"):
+            worker.step(processed.append)
+
+    def commands_for_a_job() -> int:
+        count, before = len(processed), sum(len(trip) for each in trips for trip in each)
+        append_jobs(c, 1)
+        wait_until(lambda: len(processed) > count and all(
+            each[-1][-1] == b"IDLE" and not worker.exists for worker, each in zip(workers, trips)))
+        return sum(len(trip) for each in trips for trip in each) - before
+    threads = [threading.Thread(target=work, args=(worker,), daemon=True) for worker in workers]
+    for thread in threads:
+        thread.start()
+    try:
+        assert min([commands_for_a_job() for _ in range(6)]) < len(workers)
+    finally:
+        for worker in workers:
+            worker.stop(0)
+        for thread in threads:
+            thread.join()
 
 
 def test_the_worker_stops_if_its_mailbox_was_replaced(new_worker, c, fill) -> None:

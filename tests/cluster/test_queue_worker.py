@@ -1,31 +1,28 @@
 """The example worker of docs/queues.md, while workers and nodes are killed.
 
 Job n has the UID n. The account keeps its deleted mail, so the server shows how each job ended."""
-import contextlib
-import os
 import random
 import re
 import signal
-import subprocess
-import sys
 from collections import Counter
 from pathlib import Path
 
 import pytest
 
-from lib.waiting import wait_until
-from tidemark.bench.queue_tidemark import WORKER
+from lib.queue_workers import kill_worker, released_worker, start_worker
+from lib.waiting import let_time_pass, wait_until
 
-WORKERS, LEASE_SECONDS, ATTEMPTS = 3, 2, 3
-KINDS = ("poison", "crash", *18 * ["good"])
-# A job of the kind "crash" kills the first worker that runs it.
+LEASE_SECONDS = 2
+KINDS = ("poison", "crash", "long", *17 * ["good"])
+# A job of the kind "crash" kills the first worker that runs it. The file `down` fails all jobs.
 COMMAND = """read -r _ n kind _
 echo "job $n started"
-[ "$kind" != poison ] || exit 1
-[ "$kind" != crash ] || ! mkdir "crash$n" 2>/dev/null || kill -9 0
+[ "$kind" != poison ] && [ ! -e down ] || exit 1
+[ "$kind" != crash ] || ! mkdir "crash$n" 2>/dev/null || { kill -9 $PPID; exit; }
+[ "$kind" != long ] || sleep %g
 sleep 0.05
 echo "job $n processed"
-"""
+""" % (1.5 * LEASE_SECONDS)
 
 
 def kind_of(job: int) -> str:
@@ -33,35 +30,57 @@ def kind_of(job: int) -> str:
 
 
 class Workers:
-    def __init__(self, cluster, account, folder: Path) -> None:
-        self.folder, self.log = folder, folder / "log"
-        self.environment = dict(os.environ, IMAP_PASSWORD=account.password)
-        self.command = [sys.executable, WORKER, "--user", account.name,
-                        *("--server=imap://" + node["imap"] for node in cluster.nodes.values()),
-                        "--lease", str(LEASE_SECONDS), "--", "sh", "-c", COMMAND]
-        self.running = [self.start() for _ in range(WORKERS)]
+    """Runs one worker for each of the `kinds`, which are its options and start_worker()'s."""
 
-    def start(self) -> subprocess.Popen:
-        with open(self.log, "ab") as log:
-            return subprocess.Popen(self.command, cwd=self.folder, env=self.environment, stdout=log,
-                                    stderr=log, start_new_session=True)
+    def __init__(self, cluster, folder: Path, *kinds: tuple[str, dict]) -> None:
+        self.cluster, self.account = cluster, cluster.account()
+        self.folder, self.log, self.kinds = folder, folder / "log", kinds
+        cluster.admin(1).checked("PUT", "/accounts/%s/keep-deleted" % self.account.name,
+                                 {"days": 1})
+        self.jobs = 0
 
-    def kill(self, index: int) -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(self.running[index].pid, signal.SIGKILL)
-        self.running[index].wait()
+    def __enter__(self) -> "Workers":
+        self.running = [self.start(*kind) for kind in self.kinds]
+        return self
+
+    def __exit__(self, *_) -> None:
+        for process in self.running:
+            kill_worker(process)
+
+    def start(self, arguments: str, options: dict):
+        return start_worker([node["imap"] for node in self.cluster.nodes.values()], self.account,
+                            self.folder, "--lease=%d" % LEASE_SECONDS, *arguments.split(),
+                            "--", "sh", "-c", COMMAND, **options)
+
+    def add(self, numbers) -> None:
+        texts = ["Subject: %d %s job\r\n\r\n" % (n, kind_of(n)) for n in numbers]
+        self.cluster.connect(1, self.account).okay(
+            "APPEND INBOX" + "".join(" {%d+}\r\n%s" % (len(text), text) for text in texts))
+        self.jobs += len(texts)
 
     def supervise_until(self, done) -> None:
         def check() -> bool:
             for i, process in enumerate(self.running):
                 if process.poll() is not None:
-                    assert process.returncode == -signal.SIGKILL, self.log.read_text()[-2000:]
-                    self.running[i] = self.start()
+                    assert process.returncode in (0, -signal.SIGKILL), self.log.read_text()[-2000:]
+                    self.running[i] = self.start(*self.kinds[i])
             return done()
-        wait_until(check, step=0.05)
+        wait_until(check, step=0.2)
 
     def count(self, event: str) -> Counter:
         return Counter(map(int, re.findall(r"job (\d+) " + event, self.log.read_text())))
+
+    def finish(self) -> set[int]:
+        """Checks that every job ends exactly once, and returns the failed ones."""
+        c = self.cluster.connect(1, self.account)
+        self.supervise_until(lambda: c.okay("EXAMINE INBOX").one("EXISTS").number == 0)
+        removed, failed = jobs_in(c, "Deleted mail"), jobs_in(c, "Failed")
+        assert sorted(job for job, _ in removed + failed) == list(range(1, self.jobs + 1))
+        processed, completed = self.count("processed"), self.count("completed")
+        assert all("job-done" in flags and processed[job] for job, flags in removed)
+        assert max(completed.values()) == 1 and set(completed) <= {job for job, _ in removed}
+        assert len(completed) > self.jobs / 2
+        return {job for job, _ in failed}
 
 
 def jobs_in(c, mailbox: str) -> list[tuple[int, list[str]]]:
@@ -70,36 +89,49 @@ def jobs_in(c, mailbox: str) -> list[tuple[int, list[str]]]:
             for items in c.okay("UID FETCH 1:* (FLAGS BODY.PEEK[])").by_uid().values()]
 
 
-@pytest.mark.parametrize("rounds, batch", [(1, 40), pytest.param(10, 100, marks=pytest.mark.slow)])
-def test_every_job_ends_once_while_workers_and_nodes_are_killed(cluster, tmp_path, seed, rounds,
-                                                                batch) -> None:
-    rng, account, jobs = random.Random(seed), cluster.account(), range(1, rounds * batch + 1)
-    cluster.admin(1).checked("PUT", "/accounts/%s/keep-deleted" % account.name, {"days": 1})
-    workers = Workers(cluster, account, tmp_path)
-    try:
-        for at in range(0, len(jobs), batch):
-            texts = ["Subject: %d %s job\r\n\r\n" % (n, kind_of(n)) for n in jobs[at:at + batch]]
-            cluster.connect(1, account).okay(
-                "APPEND INBOX" + "".join(" {%d+}\r\n%s" % (len(text), text) for text in texts))
-            leader = cluster.admin(1).checked("GET", "/cluster/owner/" + account.name)["leader"]
-            node = rng.choice(cluster.ids()) if at // batch % 2 else leader
+@pytest.mark.parametrize("is_mixed, rounds, batch", [
+    (False, 1, 40), pytest.param(True, 1, 40, marks=pytest.mark.ci),
+    pytest.param(False, 5, 200, marks=pytest.mark.slow),
+    pytest.param(True, 5, 200, marks=pytest.mark.slow)])
+def test_every_job_ends_once_while_workers_and_nodes_are_killed(cluster, tmp_path, seed, is_mixed,
+                                                                rounds, batch) -> None:
+    """Mixed workers include the released one, and clocks that differ by more than a lease."""
+    rng, options = random.Random(seed), "--attempts=5 --delay=0.01"
+    kinds = [(options, {}), (options, {}), (options + " --drain", {})]
+    if is_mixed:
+        kinds[1:] = [(options, dict(ahead=5)), (options + " --drain", dict(ahead=-5)),
+                     ("", dict(program=released_worker(tmp_path)))]
+    with Workers(cluster, tmp_path, *kinds) as workers:
+        for at in range(0, rounds * batch, batch):
+            workers.add(range(at + 1, at + batch + 1))
+            owner = cluster.admin(1).checked("GET", "/cluster/owner/" + workers.account.name)
+            node = rng.choice(cluster.ids()) if at // batch % 2 else owner["leader"]
             workers.supervise_until(lambda: len(workers.count("started")) > at + batch // 4)
             cluster.kill(node)
             workers.supervise_until(lambda: len(workers.count("started")) > at + batch // 2)
-            workers.kill(rng.randrange(WORKERS))
+            kill_worker(rng.choice(workers.running))
             cluster.heal()
-        c = cluster.connect(1, account)
-        workers.supervise_until(lambda: c.okay("EXAMINE INBOX").one("EXISTS").number == 0)
-    finally:
-        for index in range(WORKERS):
-            workers.kill(index)
-    removed, failed = jobs_in(c, "Deleted mail"), jobs_in(c, "Failed")
-    assert sorted(job for job, _ in removed + failed) == list(jobs)
-    started, processed, completed = map(workers.count, ("started", "processed", "completed"))
-    assert all("job-done" in flags and processed[job] for job, flags in removed)
-    assert max(completed.values()) == 1 and set(completed) <= {job for job, _ in removed}
-    assert max(started.values()) <= ATTEMPTS
-    # On a busy machine, other jobs may outlast three leases too.
-    assert {job for job in jobs if kind_of(job) == "poison"} <= {job for job, _ in failed}
-    assert len(completed) > len(jobs) / 2
-    assert any(kind_of(job) == "crash" and started[job] > 1 for job, _ in removed)
+        failed = workers.finish()
+    poison = {job for job in range(1, workers.jobs + 1) if kind_of(job) == "poison"}
+    assert poison <= failed if is_mixed else poison == failed
+    started = workers.count("started")
+    assert max(started.values()) <= 5
+    assert any(kind_of(job) == "crash" and started[job] > 1 for job in set(started) - failed)
+
+
+@pytest.mark.ci
+def test_no_healthy_job_fails_in_an_outage(cluster, tmp_path) -> None:
+    """First the command fails more than three times, and then no node answers for three leases."""
+    (tmp_path / "down").touch()
+    with Workers(cluster, tmp_path, *2 * [("--delay=0.2", {})]) as workers:
+        workers.add(range(1, 21))
+        workers.supervise_until(lambda: workers.count("failed in attempt 4"))
+        (tmp_path / "down").unlink()
+        workers.supervise_until(lambda: workers.count("completed"))
+        for node in cluster.ids():
+            cluster.pause(node)
+        let_time_pass(3 * LEASE_SECONDS, "the duration of the outage")
+        cluster.heal()
+        c = cluster.connect(1, workers.account, select="INBOX")
+        c.okay("UID STORE 1 FLAGS (job-failed)")  # The poisoned job would need 15 attempts.
+        assert workers.finish() == {1}

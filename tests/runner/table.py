@@ -183,7 +183,8 @@ STAGES = (
           Row(LONG, sim("200"), "debug", "mistakes"),
           *(Row(LONG, sim(*("plain 1250 %d" % (2500 * k + first) for first in (1, 1251))), "debug",
                 "%d/4" % (k + 1)) for k in range(4))),
-    Stage("clients", "Real clients and libraries, Roundcube, restic, Postfix and Prometheus",
+    Stage("clients", "Real clients and libraries, Roundcube, restic, Postfix and Prometheus; "
+                     "imapflow needs `npm`",
           Row(SHORT, Pytest(files("clients", "imaplib curl prometheus alertmanager postfix")),
               scope="some", needs=PROMETHEUS),
           Row(LONG, Pytest("tests/clients"), needs=(*PROMETHEUS, "install_packages client",
