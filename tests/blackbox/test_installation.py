@@ -12,6 +12,7 @@ import pytest
 
 from lib.backups import Place, append, mails
 from lib.erasure import run_erase
+from lib.server import binary
 from lib.standbys import LISTEN, Link, Site, run_command, standby_port
 from lib.waiting import wait_until
 from tidemark.admin import Admin
@@ -121,6 +122,9 @@ def test_an_unfinished_restore_is_refused_without_a_record():
         os.mkdir(server.data + "/unfinished")
         assert "repeat `tidemark restore --to" in refusal(server)
         server.refuses("join", "has not finished")
+        checked = subprocess.run([binary(), "--config", server.config, "--check"], text=True,
+                                 capture_output=True)
+        assert checked.returncode == 0 and "has not finished" in checked.stderr
         server.env["TIDEMARKD_DATA"] = server.data + "/unfinished/"
         assert "has not finished" in refusal(server)
         assert [p.name for p in Path(server.data).rglob("*")] == ["unfinished"]
