@@ -220,7 +220,7 @@ STAGES = (
           *(Row(LONG, Pytest(files("debian", name), keyword=keyword, has_server=False), "debug",
                 keyword or name, env={"TIDEMARKD": "/bin/false"})
             for name, keyword in (("readme", "bookworm"), ("readme", "trixie"), ("procedures", ""),
-                                  ("packages", "")))),
+                                  ("packages", ""), ("tutorial", "")))),
     # The debug build plays the earlier release.
     Stage("containers", "[The image, Compose and the chart](../docs/containers.md#what-is-tested); "
                         "the chart needs `micromamba`",
