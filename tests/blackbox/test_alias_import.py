@@ -63,6 +63,19 @@ def test_a_star_is_the_catch_all(site, tmp_path):
     assert "but exists in Tidemark" in site.tool("alias", "import", str(path))[1]
 
 
+@pytest.mark.parametrize("text", ["address,forwarding\n{0},{1}\n", "{0},{1}\n",
+                                  "address\tforwarding\tdomain\n{0}\t{1}\t{0}\n"])
+def test_a_table_names_a_catch_all_by_its_domain(site, tmp_path, text):
+    empty, path = site.domain(), tmp_path / "forwardings"
+    ida, = site.add("ida@" + site.domain())
+    path.write_text("%s %s\n" % (empty, ida))  # Postfix ignores the value.
+    result, said = site.tool("alias", "import", str(path))
+    assert (result["added"], result["skipped"]) == (0, 1) and "as @" + empty in said
+    path.write_text(text.format(empty, ida))
+    assert site.tool("alias", "import", str(path))[0]["added"] == 1
+    assert site.admin.checked("GET", "/domains/" + empty)["catch_all"] == [ida]
+
+
 @pytest.mark.parametrize("text", [
     "a@x b@x c@x\nd@x e@x\n", "a@x: b@x,\r\n\tc@x # sales\r\nd@x:e@x", "  a@x\tb@x,c@x\n  d@x\te@x",
     'a@x,"b@x, c@x"\nd@x,e@x\nTotal,2\n', "a@x;b@x\nd@x;e@x\na@x;c@x\n", "a@x,b@x,c@x\nd@x,e@x,",

@@ -212,6 +212,11 @@ def test_keys_are_imported_from_opendkim_and_rspamd(s, domain, tmp_path):
     assert imported("r", domain, "--selector", "two") == ([], {"active": "two", "retired": "one"})
     assert imported("plain", "--selector", "one") == ([], {"active": "one", "retired": "two"})
     assert imported("table") == ([], {"active": "a.b", "retired": "one"})
+    (tmp_path / "table").write_text("default %:one:./o/%/one.private\n")
+    assert imported("table") == ([], {"active": "one", "retired": "a.b"})
+    (tmp_path / "table").write_text("default %%:all:./plain/%s.key\n" % domain)
+    assert imported("table") == (["%"], {"active": "one", "retired": "a.b"})
+    assert imported("table", domain) == ([], {"active": "all", "retired": "one"})
 
 
 def test_a_key_named_after_its_domain_replaces_no_other_domains_key(s, domain, tmp_path):

@@ -87,6 +87,8 @@ def test_a_disabled_account_gets_its_mail_and_is_blocked(move, tmp_path):
     assert move.run("--list", str(path), "--create")["added"] == 1
     assert move.source.logins == [("LOGIN", "\0%s\0secret" % name)]
     assert ["blocked" in a for a in move.server.admin.list() if a["name"] == name] == [True]
+    audit = move.server.admin.checked("GET", "/audit")["entries"]
+    assert not [e for e in audit if "blocked " + name in e["text"]]  # It was never open.
     assert "does not block existing accounts" not in move.said
     move.run("--list", str(path))
     assert "does not block existing accounts" in move.said

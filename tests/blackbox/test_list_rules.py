@@ -45,10 +45,41 @@ def test_the_exports_of_microsoft_365(read, text):
     assert read("users", text) == [("a@x.org", None, False), ("b@x.org", None, True)]
 
 
+@pytest.mark.parametrize("kind", ["users", "mail"])
+@pytest.mark.parametrize("heading", ["Strong password required", "CannotChangePassword",
+                                     "PasswordRequired", "Password"])
+def test_yes_or_no_is_never_a_password(read, kind, heading):
+    text = "Display name,User principal name,%s\nAnn,a@x,True\nBob,b@x,False\n" % heading
+    for columns in {}, {heading: "password"}:
+        with pytest.raises(Trouble, match="yes-or-no"):
+            read(kind, text, columns=columns)
+    assert not any(row[1] for row in read(kind, text, columns={heading: "ignore"}))
+
+
+@pytest.mark.parametrize("kind, text, heading", [
+    ("users", "Osoite,Osasto\na@x,%s", "Osasto"), ("mail", "Email,old,Osasto\na@x,,%s", "Osasto"),
+    ("users", "mail,newpassword\na,%s", "newpassword"),
+    ("users", "user,Password required\na,%s", "Password required"),
+    ("mail", "id,user,Last bad password\n7,a,%s", "Last bad password"),
+    ("users", "user,recovery\na,{PLAIN}%s", "recovery"),
+    ("users", "Osoite,Salasana\na@x,{PLAIN}%s", "Salasana")])
+def test_only_the_operator_makes_another_heading_that_of_passwords(read, kind, text, heading):
+    with pytest.raises(Trouble, match="'%s' is not known to contain passwords" % heading):
+        read(kind, text % "Sales")
+    assert not read(kind, text % "Sales", columns={heading: "ignore"})[0][1]
+    assert read(kind, text % "Sales", columns={heading: "password"})[0][1].endswith("Sales")
+
+
+def test_a_truth_value_among_passwords_is_none(read):
+    assert [line[1] for line in read("users", "a,TRUE\nb,#Secret\nc,#1BEST")] == [
+        None, "{PLAIN}#Secret", "{PLAIN}#1BEST"]
+
+
 @pytest.mark.parametrize("mask", ["****", "••••••", "{PLAIN}****", "xxxxxx", "Som*****", "<hidden>",
                                   "[REDACTED]", "N/A", "-", "########", "#NAME?", "null", "None",
                                   "(not set)", "*** hidden ***", "VALUE-BLOCKED", "*LK*",
-                                  "System.Security.SecureString"])
+                                  "System.Security.SecureString", "#NV", "#WERT!", "#DIV/0!",
+                                  "#¡VALOR!", "#Н/Д", "#NENÍ_K_DISPOZICI", "Err:502"])
 def test_a_mask_is_no_password(read, mask):
     for scheme in ("", "PLAIN"):
         assert read("users", "a,%s\nb,x*y**z\n" % mask, scheme) == [
@@ -123,7 +154,6 @@ def test_a_row_whose_status_is_in_doubt_stops_the_import(read, capsys, text):
     ("users", "id,user,password,email\n1,a,p,a@x.org", "headings: id, email"),
     ("users", "a,Welcome1\nb,Welcome1\nc,Welcome1", "3 accounts have the same password"),
     ("mail", "a,,Welcome1\nb,,Welcome1\nc,,Welcome1", "3 accounts have the same password"),
-    ("users", "Osoite,Osasto\na@x,Sales", "'Osasto' is not known to contain passwords"),
     ("mail", "Email,Osasto\na@x,Sales", "'Osasto' is not known to contain login names"),
     ("users", "a,****", "a mask"), ("aliases", "alias,goto,note\na@x,b@x,old", "headings: note")])
 def test_only_a_strict_import_stops_for_a_warning(read, capsys, kind, text, warning):

@@ -34,7 +34,7 @@ def saved(tmp_path):
     "email,password\n" + CLEAN, "sep=;\r\nE-Mail;Passwort;;\r\n" + CLEAN.replace(",", ";"),
     "Accounts of 2026,\n,\nUser name,Password\n" + CLEAN + ",\n\n",
     CLEAN.replace("\n", ",,\r\n\r\n"), CLEAN.replace("\n", "\r"), "# users\n" + CLEAN,
-    "Osoite,Salasana\n" + CLEAN, "```csv\nlogin,Initial password\n%s```" % CLEAN,
+    "Osoite,Password\n" + CLEAN, "```csv\nlogin,userPassword\n%s```" % CLEAN,
     "Email Address [Required],Password [Required],Note\n" + CLEAN.replace("\n", ",new\n"),
     CLEAN.encode("utf-16"), CLEAN.encode("utf-8-sig"), CLEAN.encode("cp1252"),
     '"di@example.org","Sommer2026"\n"jürgen@example.org","Winter 2027"',
@@ -52,7 +52,7 @@ def test_a_table_of_passwords(saved, text):
 
 
 @pytest.mark.parametrize("text, expected, storage", [
-    ("user|" + HASH, HASH, None), ("login,salasana,size\nuser,%s," % HASH, HASH, None),
+    ("user|" + HASH, HASH, None), ("login,crypt,size\nuser,%s," % HASH, HASH, None),
     ("user:password\nuser:%s;;" % HASH, HASH, None),
     ("user|%s|userdb_quota_storage_size=2G" % HASH, HASH, 2 << 30),
     ("user:%s::::::userdb_quota_rule=*:storage=2GB" % HASH, HASH, 2 << 30),
@@ -86,7 +86,7 @@ def test_an_ambiguous_line_is_rejected_without_showing_its_password(saved, text,
 @pytest.mark.parametrize("text", [
     "joe,old,p;w\nann\n", "sep=;\nEmail;Old name;Password;\n\njoe;old;\"p;w\";\n;;;\nann;;;\n",
     "joe|old|p;w\r\nann|\r\n", "password,old login,account\np;w,old,joe\n,,ann\n".replace(
-        "p;w", '"p;w"'), "user,login,secret\njoe,old,p;w\nann\n"])
+        "p;w", '"p;w"'), "user,login,pwd\njoe,old,p;w\nann\n"])
 def test_the_list_of_an_import(saved, text):
     assert read_list(saved(text), Rules()) == [Account("joe", "old", "p;w"), Account("ann")]
 

@@ -125,6 +125,8 @@ def test_a_mask_or_a_disabled_row_opens_no_account(connect, admin, server, name)
     assert json.loads(r.stdout)["added"] == 3 and "with a password, blocked" in r.stderr
     assert not any(a["name"].startswith(name) for a in admin.list())
     assert "1 account is blocked" in run("--column", "vip=ignore").stderr
+    audit = admin.checked("GET", "/audit")["entries"]
+    assert sum(entry["account"] == name + "-b" for entry in audit) == 1  # It was never open.
     assert not plain(connect(), name + "-a", "****").ok
     assert plain(connect(), name + "-b", "pw").code == "CONTACTADMIN"
     admin.checked("PUT", "/accounts/%s-a" % name, {"password": "own"})

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 from tidemark.account_names import name_key
 from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part
@@ -28,6 +29,10 @@ def keys(addresses: list[str]) -> set[str]:
     return set(map(name_key, addresses))
 
 
+def has_addresses(entry: Alias) -> bool:
+    return any("@" in target for target in entry.targets)
+
+
 class AliasImport:
     def __init__(self, admin: Admin, entries: list[Alias], existing: list[Json],
                  update: bool, is_dry_run: bool) -> None:
@@ -38,11 +43,19 @@ class AliasImport:
         self.domains = {name.partition("@")[2] for name in self.listed | self.accounts}
         self.doubtful: list[str] = []  # aliases whose targets may only be later in the list
 
-    def is_domain_marker(self, entry: Alias) -> bool:
-        """Detects "example.org anything", by which Postfix declares a virtual alias domain."""
+    def is_hosted(self, name: str) -> bool:
+        try:
+            return bool(self.admin.get("/domains/%s/hosted" % path_part(name))["hosted"])
+        except Refused:  # such as for a name that is no domain
+            return False
+
+    def names_domain(self, entry: Alias) -> bool:
+        """Detects "example.org anything", by which Postfix declares a virtual alias domain, and
+        iRedMail's catch-all. A name such as john.doe can also be an alias."""
         return "@" not in entry.name and "." in entry.name and (
             name_key("@" + entry.name)[1:] in self.domains
-            or (len(entry.targets) == 1 and DOMAIN_VALUE.fullmatch(entry.targets[0]) is not None))
+            or (len(entry.targets) == 1 and DOMAIN_VALUE.fullmatch(entry.targets[0]) is not None)
+            or self.is_hosted(entry.name))
 
     def check(self, entry: Alias) -> None:
         if entry.name.startswith(("/", "!")):
@@ -94,8 +107,10 @@ class AliasImport:
 
     def add(self, entry: Alias) -> str:
         """Returns what became of the entry."""
-        if self.is_domain_marker(entry):
-            return "domain"
+        if self.names_domain(entry):
+            if not (entry.is_in_table and has_addresses(entry)):
+                return "domain"
+            entry = replace(entry, name="@" + entry.name)
         self.check(entry)
         name = entry.name
         if name.startswith(("@", "*@")):
@@ -139,8 +154,11 @@ def import_aliases(admin: Admin, path: str, given: Given, existing: list[Json],
                     say("line %d, %s: %s" % (entry.number, entry.name, e))
                 if outcome == "domain":
                     outcome = "skipped"
-                    say("line %d: skipped the domain %s; add domains with %s add"
-                        % (entry.number, entry.name, command_of("domain")))
+                    say("line %d: skipped the domain %s; %s" % (
+                        entry.number, entry.name,
+                        "if this is its catch-all, write the name as @" + entry.name
+                        if has_addresses(entry) else
+                        "add domains with %s add" % command_of("domain")))
                 elif given.dry_run and outcome != "failed":
                     say("line %d, %s: would %s: %s" % (entry.number, entry.name, PREVIEWS[outcome],
                                                        ", ".join(entry.targets)))

@@ -26,6 +26,7 @@ class Alias:
     number: int  # of its first line
     name: str
     targets: list[str]
+    is_in_table: bool = False  # as opposed to a Postfix map
 
 
 @dataclass
@@ -87,6 +88,13 @@ def columns_of(table: Table) -> tuple[list[int], list[int]]:
     return sorted(names), sorted(targets)
 
 
+def is_own_domain(table: Table, name: str, domain: str) -> bool:
+    """iRedMail's table, headed by address and forwarding, names a catch-all by its domain."""
+    if domain:
+        return name.lower() == domain.lower()
+    return "." in name and {"address", "forwarding"} <= set(words_of(table.heading))
+
+
 def names_in(table: Table, row: Row, columns: list[int], targets: list[int]) -> list[str]:
     """A table that has a row for each account may give it any number of aliases, or none."""
     cells = [row.cell(at).strip() for at in columns]
@@ -97,7 +105,8 @@ def names_in(table: Table, row: Row, columns: list[int], targets: list[int]) -> 
         "alias" in table.title(at).lower() and at > min(targets, default=at) for at in columns)
     if not names and not lists_accounts:
         names = [""]  # an error, or the domain's catch-all
-    return [name + "@" + domain if domain and "@" not in name else name for name in names]
+    return [name if "@" in name else "@" + name if is_own_domain(table, name, domain) else
+            name + "@" + domain if domain else name for name in names]
 
 
 def table_entries(table: Table, review: Review) -> tuple[list[Alias], list[Alias]]:
@@ -109,9 +118,10 @@ def table_entries(table: Table, review: Review) -> tuple[list[Alias], list[Alias
     used = dict.fromkeys(names, "alias") | dict.fromkeys(targets, "target")
     if (domain := table.column("domain")) is not None:
         used[domain] = "domain"
-    review.columns(table, used, [at for at in targets if not table.heading or not table.title(at)])
+    review.columns(table, used, [at for at in targets if not table.heading or not table.title(at)],
+                   takes_passwords=False)
     disabled = review.disabled(table)
-    entries = [Alias(row.number, name, targets_in(",".join(map(row.cell, targets))))
+    entries = [Alias(row.number, name, targets_in(",".join(map(row.cell, targets))), True)
                for row in table.rows for name in names_in(table, row, names, targets)]
     return ([entry for entry in entries if entry.number not in disabled],
             [entry for entry in entries if entry.number in disabled])

@@ -3,6 +3,8 @@
 - A column that gives a status is heeded.
 - An unknown status value stops the import before it changes anything. So does an unknown column of
   yes-or-no values or of addresses. The operator maps or ignores it with --column or --status.
+- Below a heading, only a known heading or --column makes a column that of the passwords. One that
+  seems to have them stops the import, and yes-or-no values are never passwords.
 - Other unknown columns, masked passwords and a password that many rows share cause a warning, or a
   stop with --strict.
 """
@@ -15,7 +17,7 @@ from dataclasses import dataclass, field
 
 from tidemark.account_names import name_key
 from tidemark.cli.parser import Given
-from tidemark.lists import Row, Table, heading_word, kind_of
+from tidemark.lists import Row, Table, heading_word, kind_of, mentions_password
 from tidemark.messages import Trouble, counted, say
 
 YES = "1 y yes t true on ja j wahr oui vrai si sí verdadero ✓ ✔".split()
@@ -32,11 +34,16 @@ HARMLESS = re.compile(r"id|uid|gid|(domain|user|account|mailbox|alias|employee)i
                       r"(first|middle|last|full|display)name")
 ADDRESS = re.compile(r"[^\s@]+@[\w.-]*\w(?![\w./-])")
 STARS = re.compile(r"(\{[\w.-]+\})?[*•●·∗]{2,}|[^{$]*[*•●∗]{4}.*")
-OTHER_MASKS = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(name\?|ref!|value!)|"
+OTHER_MASKS = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(nv|name\?|ref!|value!)|"
+                         r"true|false|wahr|falsch|vrai|faux|verdadero|falso|(err|fehler) ?:5\d\d|"
                          r"\** ?[<\[(]?(redacted|hidden|masked|not shown|unchanged)[>\])]? ?\**|"
                          r"[<\[(](none|null|empty|not set|encrypted|password)[>\])]|"
                          r"none|null|nan|undefined|value-blocked|"
                          r"system\.(security\.securestring|byte\[\])|\*lk\*", re.I)
+# In capitals, this is a spreadsheet's error in any language, such as #NV, #DIV/0! or #¡VALOR!.
+CELL_ERROR = re.compile(r"#[¡¿]?[^\W\d]([^\W\d]|[/. -])*(/0|_0)?[!?]?")
+HASH = re.compile(r"[!*]*(\{[\w.-]+\}|\$[\w-]+\$.*\$)")  # It names its scheme, and may be locked.
+GUID = re.compile(r"\{[0-9a-f-]{36}\}", re.I)
 CONTENTS = {"password": "passwords", "old": "login names on the source server"}
 ACCOUNT_DISABLED_BIT = 2  # of userAccountControl
 SHARED_FROM = 3  # accounts with the same password
@@ -59,7 +66,9 @@ def rules_of(given: Given) -> Rules:
 
 def is_mask(password: str) -> bool:
     """Detects what an export writes in place of a password that it does not reveal."""
-    return bool(STARS.fullmatch(password.strip()) or OTHER_MASKS.fullmatch(password.strip()))
+    text = password.strip()
+    return bool(STARS.fullmatch(text) or OTHER_MASKS.fullmatch(text)
+                or (text == text.upper() and CELL_ERROR.fullmatch(text)))
 
 
 def word_of(cell: str) -> str:
@@ -111,25 +120,33 @@ class Review:
 
     # ---- columns ----
 
-    def columns(self, table: Table, used: dict[int, str], assumed: Collection[int] = ()) -> None:
+    def columns(self, table: Table, used: dict[int, str], assumed: Collection[int] = (),
+                takes_passwords: bool = True) -> None:
         """`used` has the meaning of each column that the reader takes. The meanings of the
         `assumed` ones follow only from their positions."""
         used = {**used, **table.statuses(), **table.assigned}
         names = [at for at, meaning in used.items() if meaning == "name"]
         ignored = []
+        lacks_passwords = takes_passwords and "password" not in used.values()
         for at in range(max([len(table.titles), *(len(row.cells) for row in table.rows)])):
-            if at in used and (at not in assumed or table.is_taken(at)):
-                continue
             # The unnamed fields of a passwd-file have their own meanings.
             rows = [row for row in table.rows if row.cell(at).strip().lower() not in EMPTY
                     and (row.separator != ":" or table.title(at))]
             is_known = HARMLESS.fullmatch(heading_word(table.title(at)))
-            if not is_known and is_yes_or_no([word_of(row.cell(at)) for row in rows]):
+            has_flags = is_yes_or_no([word_of(row.cell(at)) for row in rows])
+            if at in used and (at not in assumed or table.is_taken(at)):
+                if has_flags and used[at] == "password":
+                    self.stops.append("the column '%s' contains yes-or-no values, which are no "
+                                      "passwords; pass %s" % (table.label(at),
+                                                              column_option(table, at, "ignore")))
+            elif not is_known and has_flags:
                 self.unknown(table, at, "yes-or-no values", ("active", "disabled"))
             elif at in used:
                 continue
             elif not is_known and has_other_addresses(rows, at, names):
                 self.unknown(table, at, "addresses", ("MEANING",))
+            elif lacks_passwords and table.title(at) and seems_passwords(table, at, rows):
+                self.stops.append(doubt_about(table, at, "password"))
             elif table.heading and table.title(at):
                 ignored.append(table.title(at))
         if ignored and not any(row.separator == ":" for row in table.rows):
@@ -142,14 +159,15 @@ class Review:
         """Takes a column that has its meaning, a key of CONTENTS, only by its position."""
         if not table.title(at) or kind_of(table.title(at)) == meaning or table.is_taken(at):
             return
-        text = "the column '%s' is not known to contain %s" % (table.title(at), CONTENTS[meaning])
-        advice = "pass %s or %s" % (column_option(table, at, meaning),
-                                    column_option(table, at, "ignore"))
         rows = [row for row in table.rows if row.cell(at).strip().lower() not in EMPTY]
-        if HARMLESS.fullmatch(heading_word(table.title(at))) or has_other_addresses(rows, at, [0]):
-            self.stops.append("%s; %s" % (text, advice))
+        if any("the column '%s'" % table.label(at) in stop for stop in self.stops) and (
+                meaning == "password"):
+            return  # columns() has given better advice
+        if (meaning == "password" or HARMLESS.fullmatch(heading_word(table.title(at)))
+                or has_other_addresses(rows, at, [0])):
+            self.stops.append(doubt_about(table, at, meaning))
         else:
-            self.warn("%s, but is read as such; %s" % (text, advice))
+            self.warn(doubt_about(table, at, meaning, ", but is read as such"))
 
     def unknown(self, table: Table, at: int, what: str, meanings: tuple[str, ...]) -> None:
         self.stops.append("the column '%s' contains %s, and its meaning is unknown; pass %s" % (
@@ -194,8 +212,9 @@ class Review:
     def passwords(self, passwords: Iterable[tuple[int, str]], masked: list[int]) -> None:
         """Takes the line number and the password of each account, and the lines with a mask."""
         if masked:
-            self.warn("%s a mask such as **** instead of a password, first line %d; masks are "
-                      "ignored" % (counted(len(masked), "line has", "lines have"), masked[0]))
+            self.warn("%s a mask or an error, such as **** or #N/A, instead of a password, first "
+                      "line %d; these are ignored"
+                      % (counted(len(masked), "line has", "lines have"), masked[0]))
         lines: dict[str, list[int]] = {}
         for number, password in passwords:
             lines.setdefault(password, []).append(number)
@@ -207,6 +226,18 @@ class Review:
 
 def column_option(table: Table, at: int, meaning: str) -> str:
     return "--column " + shlex.quote("%s=%s" % (table.label(at), meaning))
+
+
+def doubt_about(table: Table, at: int, meaning: str, consequence: str = "") -> str:
+    return "the column '%s' is not known to contain %s%s; pass %s or %s" % (
+        table.title(at), CONTENTS[meaning], consequence, column_option(table, at, meaning),
+        column_option(table, at, "ignore"))
+
+
+def seems_passwords(table: Table, at: int, rows: list[Row]) -> bool:
+    cells = [row.cell(at) for row in rows if not is_mask(row.cell(at))]
+    return any(mentions_password(table.title(at)) or (HASH.match(cell) and not GUID.match(cell))
+               for cell in cells)
 
 
 def has_other_addresses(rows: list[Row], at: int, names: list[int]) -> bool:

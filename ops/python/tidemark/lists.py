@@ -48,6 +48,7 @@ STATUS_HEADINGS = {
 }
 STATUS_PREFIX = "(is)?(account|user|mailbox|alias|login|signin|konto)?(is)?"
 HEADING_UNIT = re.compile(r"[\s_(\[]+(?:in )?([KMGT]i?B|bytes)[)\]]?$", re.I)
+HEADING_REMARK = re.compile(r"[(\[](required|read.?only)[)\]]\s*$", re.I)
 
 
 @dataclass
@@ -120,10 +121,18 @@ class Table:
 
 @functools.lru_cache(maxsize=1000)
 def heading_word(cell: str) -> str:
+    """Only a remark in brackets is removed from a password's heading, because "Password required"
+    is another column."""
+    whole = re.sub(r"[\W_]", "", HEADING_REMARK.sub("", cell).lower())
     word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower())
     word = word.removesuffix("required").removesuffix("readonly")
-    is_password = re.fullmatch(r"[a-z]*passwor[dt](plain|clear)?(text)?", word)
-    return "userpassword" if is_password and word not in HEADINGS["password"] else word
+    return whole if word in HEADINGS["password"] else word
+
+
+def mentions_password(cell: str) -> bool:
+    """Returns whether a heading may be that of passwords, such as "Initial password"."""
+    return re.search(r"(passwor[dt]|kennwort)(plain|clear)?(text|hash)?$",
+                     heading_word(cell).removesuffix("required")) is not None
 
 
 def kind_of(cell: str) -> str | None:
@@ -234,7 +243,7 @@ def is_heading(row: Row, has_addresses: bool) -> bool:
     kinds = [kind_of(cell) for cell in cells]
     if "name" not in kinds or "@" in row.text:
         return False
-    if sum(kind is not None for kind in kinds) > 1:
+    if sum(bool(kind or mentions_password(cell)) for kind, cell in zip(kinds, cells)) > 1:
         return True
     if row.separator == ":":
         return False
@@ -251,6 +260,7 @@ def is_unknown_heading(rows: list[Row]) -> bool:
             and all(ADDRESS.fullmatch(row.cell(0)) for row in rows[1:])
             and all(re.fullmatch(r"([^\W\d]|[ '()-])*", cell) for cell in first.cells)
             and (first.cells[0][:1].isupper() or any(map(kind_of, first.cells))
+                 or any(map(mentions_password, first.cells))
                  or any(heading_word(cell).endswith("name") for cell in first.cells)))
 
 

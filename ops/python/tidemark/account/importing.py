@@ -33,18 +33,18 @@ def bring(admin: Admin, line: Line, said: Given, closed: set[str]) -> str:
     done = "added"
     limited = line.access != EVERYBODY
     has_quota = False
+    access = {key: value for key, value in line.access._asdict().items() if value}
     try:
-        has_quota = admin.create_account(
-            {"name": line.name, **({"password": None} if limited else secret)}, line.quota.limits)
+        has_quota = admin.create_account({"name": line.name, **secret, **access}, line.quota.limits)
     except Refused as e:
         if e.status != 409 or "exists" not in str(e):
             raise
         if not said.update:
             return "existing"
         done = "changed"
-    if limited or (done == "changed" and line.stated and name_key(line.name) in closed):
+    if done == "changed" and (limited or (line.stated and name_key(line.name) in closed)):
         admin.ask("PUT", path + "/access", {key: getattr(line.access, key) for key in line.stated})
-    if (limited or done == "changed") and not line.keeps_password():
+    if done == "changed" and not line.keeps_password():
         admin.ask("PUT", path, secret)
     if line.quota.limits and not has_quota:
         try:

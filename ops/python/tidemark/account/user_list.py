@@ -11,7 +11,7 @@ import time
 from typing import NamedTuple
 
 from tidemark.account_names import name_key
-from tidemark.list_rules import Review, Rules, is_mask
+from tidemark.list_rules import HASH, Review, Rules, is_mask
 from tidemark.lists import HEADING_UNIT, SEPARATORS, Row, Table, name_fault, read_table
 from tidemark.messages import counted, say
 from tidemark.migrate.quota_rules import BadQuota, Quota, quota_of
@@ -26,7 +26,6 @@ PEOPLE_FROM = 1000  # as in /etc/login.defs
 NOBODY = 65534
 BLOCKED = "This account is blocked"
 
-HASH = re.compile(r"[!*]*(\{[\w.-]+\}|\$[\w-]+\$.*\$)")  # It names its scheme, and may be locked.
 DES_HASH = re.compile(r"[./0-9A-Za-z]{12}[.26AEIMQUYcgkosw]")
 DIGEST = re.compile(r"\*?[0-9A-Fa-f]{32,}|[+/0-9A-Za-z]{22,}={1,2}|[+/0-9A-Za-z]{32,}")
 COMMAS_IN_HASH = {"$argon2": 2, "{SCRAM-": 3, "$bcrypt-sha256$v": 2, "$bcrypt-sha256$2": 1}
@@ -122,16 +121,8 @@ def table_fields(table: Table, row: Row) -> Fields:
                   [cell for cell in others if cell not in sizes[:1] and not is_settings(cell)])
 
 
-def name_hash_column(table: Table) -> None:
-    """A column of hashes holds the passwords, whatever its heading is."""
-    for at in range(len(table.heading)):
-        if table.column("password") is None and not table.is_taken(at) and any(
-                HASH.match(row.cell(at)) for row in table.rows):
-            table.heading[at] = "hash"
-
-
 def fields_of(table: Table, row: Row) -> Fields:
-    is_passwd = (row.separator == ":" and table.column("password", 1) == 1
+    is_passwd = (row.separator == ":" and password_column(table) == 1
                  and table.assigned.get(0, "name") == "name")
     return passwd_fields(row) if is_passwd else table_fields(table, row)
 
@@ -279,7 +270,6 @@ def review_passwords(review: Review, lines: list[Line]) -> None:
 def read_users(path: str, scheme: str, rules: Rules) -> UserList:
     """`scheme`: of passwords without a {SCHEME} prefix; empty if it was not specified."""
     table, review = read_table(path, rules.columns, SEPARATORS + ":"), Review(rules)
-    name_hash_column(table)
     rows = [fields_of(table, row) for row in table.rows]
     if not rows:
         say("warning: the list contains no accounts")
@@ -287,10 +277,10 @@ def read_users(path: str, scheme: str, rules: Rules) -> UserList:
     disabled = review.disabled(table)
     has_status = any(row.cell(at).strip() for at in table.statuses() for row in table.rows)
     is_plaintext = not scheme and has_plaintext(table, rows)
-    if is_plaintext:
+    if is_plaintext and not review.stops:
         say("the list contains no password hashes, so its passwords are read as plaintext")
     column = password_column(table)
-    if (is_plaintext or scheme) and column is not None and not table.heading:
+    if column is not None and not table.heading and any(f.password for f in rows):
         review.assumed(table, column, "password")
     found = UserList([], [], [f.name for f in rows if not may_log_in(f)])
     first: dict[str, Line] = {}

@@ -1,6 +1,7 @@
 """dkim_import.py: ops/domain import-dkim, for one key or for those of OpenDKIM or rspamd."""
 from __future__ import annotations
 
+import glob
 import pathlib
 import re
 from typing import Iterator, NamedTuple
@@ -12,6 +13,8 @@ from tidemark.domain.verbs import Command
 from tidemark.messages import Trouble, Usage, counted, say
 from tidemark.output import print_result
 from tidemark.text_files import read_text
+
+ANY_DOMAIN = "%"  # In a KeyTable, it stands for the sender's domain, also within the file's path.
 
 
 class KeyFile(NamedTuple):
@@ -27,6 +30,27 @@ def keys_in_table(table: pathlib.Path) -> Iterator[KeyFile]:
             yield KeyFile(found[1], found[2], table.parent / found[3])
         elif entry:
             raise Trouble("%s:%d is not NAME DOMAIN:SELECTOR:FILE" % (table, number))
+
+
+def domains_with_file(pattern: pathlib.Path) -> list[str]:
+    parts = str(pattern).split(ANY_DOMAIN)
+    form = re.escape(parts[0]) + "([^/]+)" + r"(?:\1)".join(map(re.escape, parts[1:]))
+    return [found[1] for path in sorted(glob.glob("*".join(map(glob.escape, parts))))
+            if (found := re.fullmatch(form, path))]
+
+
+def with_domains(keys: list[KeyFile], name: str) -> Iterator[KeyFile]:
+    """Replaces % with `name`, or else with each domain that has a file. A domain's own line takes
+    precedence. One key for all domains keeps its %, since the table does not show who uses it."""
+    named = {key.domain.lower() for key in keys}
+    for key in keys:
+        domains = [key.domain]
+        if key.domain == ANY_DOMAIN and (name or ANY_DOMAIN in str(key.path)):
+            domains = [domain for domain in ([name] if name else domains_with_file(key.path))
+                       if domain.lower() not in named]
+        for domain in domains:
+            yield KeyFile(domain, key.selector,
+                          pathlib.Path(str(key.path).replace(ANY_DOMAIN, domain)))
 
 
 def keys_in_directory(directory: pathlib.Path, selector: str) -> Iterator[KeyFile]:
@@ -65,7 +89,8 @@ def find_keys(c: Command) -> list[KeyFile]:
     if c.given.key or not c.given.source:
         raise Usage("pass either NAME, --selector and --key, or --from")
     source = pathlib.Path(c.given.source)
-    found = list(keys_in_directory(source, selector) if source.is_dir() else keys_in_table(source))
+    found = list(keys_in_directory(source, selector) if source.is_dir() else
+                 with_domains(list(keys_in_table(source)), c.name))
     if source.is_dir() and not selector:
         refuse_plain_names(c, found)
     keys = [key for key in found if selector in ("", key.selector) and
@@ -77,6 +102,9 @@ def find_keys(c: Command) -> list[KeyFile]:
 
 def import_key(c: Command, keys: list[KeyFile]) -> None:
     """`keys` are all those of one domain."""
+    if keys[0].domain == ANY_DOMAIN:
+        raise Trouble("the table has one key for all domains (%); pass the NAME of each domain "
+                      "that has published it, one at a time")
     if len(keys) > 1:
         raise Trouble("it has several keys (%s); choose one with NAME and --selector" %
                       ", ".join(key.selector for key in keys))

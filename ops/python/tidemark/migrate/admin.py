@@ -21,9 +21,6 @@ class Admin(admin.Admin):
     def set_names(self, account: str, style: str) -> None:
         self.ask("PUT", page_of(account, "/names"), {"names": style})
 
-    def block(self, account: str, why: str) -> None:
-        self.ask("PUT", page_of(account, "/access"), {"blocked": why})
-
     def accounts(self) -> set[str]:
         return {str(a["name"]) for a in self.get("/accounts")["accounts"]}
 
@@ -33,11 +30,12 @@ class Admin(admin.Admin):
             return None
         return int(self.get("/cluster/owner/" + path_part(account))["partition"])
 
-    def create(self, account: str, password: str) -> None:
+    def create(self, account: str, password: str, blocked: str = "") -> None:
+        body = {"name": account, **({"blocked": blocked} if blocked else {})}
         try:
-            self.post("/accounts", {"name": account, "password": password})
+            self.post("/accounts", {**body, "password": password})
         except admin.Refused as e:
             if "must have at least" not in str(e) and "too easy to guess" not in str(e):
                 raise
             # The user has this password already, so the rules for new ones do not apply.
-            self.post("/accounts", {"name": account, "hash": "{PLAIN}" + password})
+            self.post("/accounts", {**body, "hash": "{PLAIN}" + password})

@@ -228,9 +228,9 @@ class Importing:
                 say("warning: %s is disabled in the list, but the import does not block existing "
                     "accounts; use tidemark account block" % account.name)
         for account in missing:
-            self.here.create(account.name, secrets.token_urlsafe(32))
+            self.here.create(account.name, secrets.token_urlsafe(32),
+                             BLOCKED if account.is_disabled else "")
             if account.is_disabled:
-                self.here.block(account.name, BLOCKED)
                 say("%s: blocked because of the status in the list" % account.name)
 
     def preview(self, accounts: list[Account]) -> None:

@@ -68,8 +68,5 @@ class Nodes:
     def set_names(self, account: str, style: str) -> None:
         self.first(lambda node: node.admin.set_names(account, style))
 
-    def create(self, name: str, password: str) -> None:
-        self.first(lambda node: node.admin.create(name, password))
-
-    def block(self, name: str, why: str) -> None:
-        self.first(lambda node: node.admin.block(name, why))
+    def create(self, name: str, password: str, blocked: str = "") -> None:
+        self.first(lambda node: node.admin.create(name, password, blocked))

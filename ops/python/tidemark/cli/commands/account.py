@@ -101,7 +101,10 @@ COMMAND = Command(
             skipped.
           - NAME,PASSWORD: a table from a spreadsheet or a database query, separated by commas,
             tabs, semicolons or |, such as docker-mailserver's postfix-accounts.cf. A heading
-            row can name the columns, such as email, password, quota, domain and active.
+            row can name the columns, such as email, password, quota, domain and active. Passwords
+            are read only below password, password hash, hash, pass, passwd, pwd, pw, crypt,
+            userPassword, old password, source password, Passwort, Kennwort, mot de passe or
+            contraseña, which [Required] may follow. Other headings need --column.
           - NAME: an account without a password, as printed by doveadm user '*'.
 
           HASH is in Dovecot's {SCHEME}.. notation, or in a format of crypt(3), Argon2 or
