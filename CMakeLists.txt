@@ -274,7 +274,7 @@ room(server/auth USES server/directory server/front server/net server/config ser
 room(server/addresses USES server/auth server/directory server/front server/config storage/mail)
 room(server/sending USES server/directory server/front server/config)
 room(server/dialog USES server/directory server/front server/auth server/net server/imap/syntax server/config
-	replication/router storage/query)
+	replication/router storage/change storage/query)
 room(server/jobs USES server/directory server/front server/config storage/query storage/erase
 	storage/change server/auth storage/mail replication/router server/addresses)
 room(server/spam USES server/front server/config server/dialog storage/query)

@@ -519,6 +519,10 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		return;
 	if (t->acts_for.bytes != 0) {
 		t->credential.master_stamp = t->stamp;
+		t->credential.master_id = t->who.id;
+		if (t->who.id.v != 0)
+			t->credential.master_partition =
+				router_partition(front_router(t->peer.front), t->key);
 		t->master_scope = t->scope;
 	}
 	take_who(t, row);

@@ -458,6 +458,7 @@ static const struct front_client_ops client_ops = {
 	.read_frame = dialog_on_read_frame,
 	.mailbox_changed = on_mailbox_changed,
 	.signed_out = dialog_on_signed_out,
+	.reloaded = dialog_on_reloaded,
 	.stop = on_stop,
 	.retire = on_retire,
 };

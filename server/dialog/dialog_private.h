@@ -25,6 +25,7 @@ struct dialog *dialog_of_client(struct front_client *k);
 /* dialog_sign_out.c (DI5). */
 void dialog_on_signed_out(struct front_client *k, partition_id p, account_id a,
 			  uint64_t credentials);
+void dialog_on_reloaded(struct front_client *k);
 bool dialog_is_login_in_doubt(const struct dialog *d);
 /* Sends the check if one is due. */
 void dialog_check_login(struct dialog *d);

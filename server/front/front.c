@@ -141,9 +141,31 @@ const struct config *front_config(const struct front *f)
 	return atomic_load_explicit(&f->config, memory_order_acquire);
 }
 
+static void drop_reload(struct message *m)
+{
+	g_free(m);
+}
+
+static void deliver_reload(struct message *m, void *loop)
+{
+	struct front_client *next;
+
+	for (struct front_client *k = front_of(loop)->first; k != NULL; k = next) {
+		next = k->next;
+		if (k->ops->reloaded != NULL)
+			k->ops->reloaded(k);
+	}
+	drop_reload(m);
+}
+
 void front_set_config(struct front *f, const struct config *c)
 {
+	struct message *m = g_new0(struct message, 1);
+
 	atomic_store_explicit(&f->config, c, memory_order_release);
+	m->deliver = deliver_reload;
+	m->drop = drop_reload;
+	inbox_force_one(loop_inbox(f->loop), m);
 }
 
 const struct front_options *front_options(const struct front *f)

@@ -77,6 +77,8 @@ struct front_client_ops {
 	/* The server stops: say good-bye, after the answer that is under way unless `now`. NULL:
 	 * not interested. */
 	void (*stop)(struct front_client *k, bool now);
+	/* The configuration has been reloaded. May be NULL. */
+	void (*reloaded)(struct front_client *k);
 	/* Implements front_retire(). May be NULL. */
 	void (*retire)(struct front_client *k, bool ends_all);
 };
@@ -112,7 +114,7 @@ struct loop *front_loop(const struct front *f);
 struct router *front_router(const struct front *f);
 /* As it was read last. */
 const struct config *front_config(const struct front *f);
-/* `c` lives as long as the front. Thread: any. */
+/* `c` lives as long as the front, whose clients are notified on their loop. Thread: any. */
 void front_set_config(struct front *f, const struct config *c);
 const struct front_options *front_options(const struct front *f);
 bool front_is_stopping(const struct front *f);

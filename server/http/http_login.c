@@ -172,7 +172,9 @@ static bool enter(struct http_session *s, const struct auth_account *who)
 static bool find_remembered(struct http_session *s, struct auth_account *ret)
 {
 	return http_logins_find(logins_of(s), s->shown, now_ms(s), dialog_arena(&s->dialog), ret,
-				&s->shown_until_ms);
+				&s->shown_until_ms) &&
+	       (ret->master == NULL ||
+		auth_is_master(front_options(s->dialog.client.front)->auth, ret->master));
 }
 
 /* If the leader does not answer, the request proceeds and reports that in its own way. One that

@@ -176,7 +176,9 @@ void http_logins_sign_out(struct http_logins *l, partition_id p, account_id id,
 		struct login *one = at->data;
 
 		next = at->next;
-		if (one->partition.v == p.v && one->id.v == id.v && one->credentials != credentials)
+		if ((one->partition.v == p.v && one->id.v == id.v &&
+		     one->credentials != credentials) ||
+		    credential_has_master(&one->credential, p, id))
 			drop(l, one);
 	}
 	(void)pthread_mutex_unlock(&l->lock);

@@ -38,8 +38,8 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 void http_logins_confirm(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES],
 			 uint64_t now_ms);
 void http_logins_forget(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES]);
-/* The account with this number has these credentials now. Its logins are checked again, so a
- * password that is still right is not refused. */
+/* The account with this number has these credentials now. Its logins are checked again, also
+ * those as a master user, so a password that is still right is not refused. */
 void http_logins_sign_out(struct http_logins *l, partition_id p, account_id id,
 			  uint64_t credentials);
 

@@ -58,8 +58,12 @@ static void add_urls(const struct jmap_session *s, json_t *to)
 	add_url(to, "downloadUrl", buf_span(&base),
 		"/jmap/download/{accountId}/{blobId}/{name}?type={type}");
 	add_url(to, "uploadUrl", buf_span(&base), "/jmap/upload/{accountId}");
-	buf_puts(&base, "/jmap/events?types={types}&closeafter={closeafter}&ping={ping}&ticket=");
-	jmap_ticket_put(&s->http, &base);
+	buf_puts(&base, "/jmap/events?types={types}&closeafter={closeafter}&ping={ping}");
+	if (s->http.dialog.who.master ==
+	    NULL) { /* A ticket would outlive the master user's rights. */
+		buf_puts(&base, "&ticket=");
+		jmap_ticket_put(&s->http, &base);
+	}
 	add_url(to, "eventSourceUrl", buf_span(&base), "");
 	buf_free(&base);
 }

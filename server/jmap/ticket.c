@@ -57,7 +57,7 @@ uint64_t jmap_ticket_hash(const struct http_session *s)
 	uint64_t hash = XXH3_64bits(what.at, what.bytes);
 
 	buf_free(&what);
-	return hash;
+	return hash + (s->dialog.who.master != NULL); /* who gets none */
 }
 
 void jmap_ticket_put(const struct http_session *s, struct buf *out)

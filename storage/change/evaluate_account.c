@@ -154,6 +154,15 @@ static void raise_access_version(const struct evaluation *e, Tm__AccountRow *row
 		row->access_version++;
 }
 
+/* The credentials are a hash of the row, so undoing a change would revive the event tickets and
+ * import secrets from before it. */
+static void keep_logins_ended(const struct evaluation *e, const struct account *a,
+			      Tm__AccountRow *row)
+{
+	if (account_credentials(row) != a->credentials && eval_knows(e, FEATURE_LOGINS))
+		row->password = a->credentials;
+}
+
 static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 			  const Tm__ChangeAccount *op)
 {
@@ -240,6 +249,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		row->groups = op->groups;
 	} else if (op->set_blocked || op->set_networks || op->set_scope) {
 		change_access(e, row, op);
+		keep_logins_ended(e, a, row);
 	} else if (op->set_role) {
 		if (row->role != op->role)
 			raise_access_version(e, row);
@@ -286,6 +296,7 @@ enum evaluated evaluate_apply_domain(struct evaluation *e, const Tm__ApplyDomain
 
 		r->account_changed->row->suspended = op->suspended;
 		raise_access_version(e, r->account_changed->row);
+		keep_logins_ended(e, a, r->account_changed->row);
 		eval_touch_account(e, a, true);
 		eval_add(e, r);
 		eval_revoke_push(e, a, r->account_changed->row, REVOKES_NOTHING);

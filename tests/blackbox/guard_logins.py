@@ -201,6 +201,8 @@ class LoginRow(Row):
         with site.restricted(user.name, restriction):
             assert self.has_ended(session)
             assert self.try_login(site, user, login) is None
+        if self.credential in (ticket, import_secret):  # Lifting it revives neither.
+            assert self.try_login(site, user, login) is None
 
     def blocked(self, site):
         self.check_restriction(site, BLOCK)

@@ -10,6 +10,7 @@ import pytest
 import guard_admin
 import guard_console
 import guard_deliveries
+import guard_derived
 import guard_logins
 import guard_mta
 import guard_push
@@ -20,7 +21,7 @@ from lib.waiting import wait_until
 pytestmark = pytest.mark.tidemark_only
 
 ROWS = guard_logins.rows() + guard_deliveries.rows() + guard_admin.rows() + guard_mta.rows()
-ROWS += guard_console.rows() + guard_push.rows()
+ROWS += guard_console.rows() + guard_push.rows() + guard_derived.rows()
 
 # Where the product lists its ways in: the kind, the source files, and a pattern for the name.
 SOURCES = [

@@ -13,6 +13,7 @@ from lib import consoles, imapc
 from lib.authenticator import Authenticator
 from lib.browser import Browser
 from lib.clusters import ROOT, Account
+from lib.consolec import Console
 from lib.consoles import (JARGON, PASSWORD, add_account, add_domain, connect, deliver, expunge,
                           open_as, open_as_operator, page_of, sign_in)
 from lib.domain_keys import certificate, dkim_key, selectors
@@ -407,6 +408,22 @@ def test_many_messages_are_searched_and_restored_together(cluster, browser):
            "Create account")
     browser.see("Kept for 14 days")
     assert not browser.has("Delete account") and not browser.has("Change role")
+
+
+def test_blocking_an_operator_offers_to_revoke_its_tokens(site, browser):
+    leaver = site.user()
+    leaver.put("/role", {"role": "operator"})
+    Console(site.server.ports["console"]).login(leaver.name).call(
+        "POST", "/tokens", {"name": "left-behind", "rights": "all"})
+    open_site_as(browser, site, "operator")
+    browser.go(page_of(leaver.name))
+    browser.click("Block account")
+    browser.click("Block")
+    browser.see("Revoke this token too?", "left-behind")
+    assert leaver.get("/tokens")["tokens"]
+    browser.click("Revoke")
+    browser.see("The account is blocked")
+    assert not leaver.get("/tokens")["tokens"]
 
 
 @slow

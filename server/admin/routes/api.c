@@ -353,6 +353,11 @@ static const struct operation operations[] = {
 	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .summary = "List the settings that an intruder may have left in an account.",
 	  .answer = "Review", .faults = "404 503" },
+	{ "GET", "/accounts/{name}/tokens", token_list_of_account,
+	  .summary =
+		  "List the tokens that an account has created, also under a former name or "
+		  "through another of them. Securing, blocking and deleting it leave them valid.",
+	  .answer = "tokens*:[Token]", .faults = "404 503" },
 	{ "DELETE", "/accounts/{name}/active-filter", cleanup_filter,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .audit = "turned off the filters of {name}",

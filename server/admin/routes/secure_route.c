@@ -41,9 +41,6 @@ static json_t *open_ways_json(const struct securing *s)
 		  "again." },
 		{ c->tls.client_ca != NULL,
 		  "Client certificates stay valid until they are revoked." },
-		{ auth_is_master(a->auth, s->pending->name),
-		  "This master user's sessions in other accounts stay open until you end the "
-		  "sessions of those accounts." },
 	};
 	json_t *all = json_array();
 

@@ -6,6 +6,8 @@
 #include "server/admin/stored_token.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
+#include "server/front/name_read.h"
+#include "storage/base/account_row.h"
 #include "storage/base/clock.h"
 #include "storage/base/idna.h"
 
@@ -179,7 +181,8 @@ void token_delete(struct account_routes *a, struct request *r)
 struct token_list {
 	struct pending *pending;
 	struct list_query query;
-	GPtrArray *tokens; /* json_t; the list owns them */
+	GPtrArray *tokens;       /* json_t; the list owns them */
+	Tm__AccountRow *creator; /* NULL: all tokens are listed */
 };
 
 static const char *name_in(const json_t *token)
@@ -219,11 +222,60 @@ static json_t *token_page(const struct token_list *l)
 			 n < l->tokens->len ? name_in(all[n - 1]) : NULL);
 }
 
+/* An earlier account may have had the name. One that a restore has recreated is younger than its
+ * tokens. */
+static bool is_made_by_account(const json_t *token, const Tm__AccountRow *row)
+{
+	const char *by = admin_json_text(token, "created_by");
+
+	if (admin_json_number(token, "created") < row->created && row->origin[0] == '\0')
+		return false;
+	for (size_t i = 0; i < row->n_former_names; i++)
+		if (strcmp(by, row->former_names[i]) == 0)
+			return true;
+	return strcmp(by, account_current_name(row)) == 0;
+}
+
+static bool is_made_by_tokens(const json_t *token, gpointer const *tokens, guint count)
+{
+	bool is = false;
+
+	for (guint i = 0; !is && i < count; i++) {
+		json_t *by = audit_person_json(name_in(tokens[i]));
+
+		is = json_equal(by, json_object_get(token, "created_by")) &&
+		     admin_json_number(token, "created") >= admin_json_number(tokens[i], "created");
+		json_decref(by);
+	}
+	return is;
+}
+
+/* Keeps the tokens that the account has created, and those that these have created in turn. */
+static void keep_derived_tokens(const struct token_list *l)
+{
+	gpointer *all = l->tokens->pdata;
+	guint kept = 0;
+
+	for (guint i = 0; i < l->tokens->len; i++) {
+		json_t *token = all[i];
+
+		if (is_made_by_account(token, l->creator) || is_made_by_tokens(token, all, kept)) {
+			all[i] = all[kept];
+			all[kept] = token;
+			i = kept++; /* It may have created one that was skipped. */
+		}
+	}
+	while (l->tokens->len > kept)
+		json_decref(g_ptr_array_steal_index(l->tokens, l->tokens->len - 1));
+}
+
 static void on_all_tokens(void *data, struct ask *a, Tm__Outcome outcome)
 {
 	const struct token_list *l = data;
 
 	(void)a;
+	if (l->creator != NULL)
+		keep_derived_tokens(l);
 	if (outcome == TM__OUTCOME__DONE || outcome == TM__OUTCOME__CANNOT)
 		pending_json(l->pending, HTTP_OK, token_page(l));
 	else
@@ -233,17 +285,41 @@ static void on_all_tokens(void *data, struct ask *a, Tm__Outcome outcome)
 	g_ptr_array_unref(l->tokens);
 }
 
-void token_list(struct account_routes *a, struct request *r)
+static void list_tokens(struct pending *p, const struct list_query *query, Tm__AccountRow *creator)
 {
 	Tm__ReadDirectory rows = TM__READ_DIRECTORY__INIT;
+	struct token_list *l = arena_alloc(ask_arena(p->ask), sizeof(*l));
+
+	*l = (struct token_list){ p, *query, g_ptr_array_new(), creator };
+	rows.prefix = arena_strdup(ask_arena(p->ask), span_str(TOKEN_PREFIX));
+	directory_scan(p->ask, p->accounts->partitions, &rows, on_listed_token, on_all_tokens, l);
+}
+
+void token_list(struct account_routes *a, struct request *r)
+{
 	struct list_query query;
 	struct pending *p = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
 
-	if (p == NULL)
-		return;
-	struct token_list *l = arena_alloc(ask_arena(p->ask), sizeof(*l));
+	if (p != NULL)
+		list_tokens(p, &query, NULL);
+}
 
-	*l = (struct token_list){ p, query, g_ptr_array_new() };
-	rows.prefix = arena_strdup(ask_arena(p->ask), span_str(TOKEN_PREFIX));
-	directory_scan(p->ask, a->partitions, &rows, on_listed_token, on_all_tokens, l);
+/* ---- GET /accounts/NAME/tokens ---- */
+
+static void on_creator(void *pending, struct ask *a, const Tm__ReadFrame *f)
+{
+	static const struct list_query all = { .limit = 0 };
+
+	if (f->account == NULL)
+		pending_failed(pending, f->outcome);
+	else
+		list_tokens(pending, &all, arena_copy_message(ask_arena(a), &f->account->base));
+}
+
+void token_list_of_account(struct account_routes *a, struct request *r)
+{
+	struct pending *p = pending_about(a, r, r->name);
+
+	if (p != NULL)
+		name_read_key(p->ask, p->key, &(struct name_query){ 0 }, on_creator, p);
 }

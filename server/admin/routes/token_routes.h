@@ -6,6 +6,7 @@
 #include "server/admin/pending.h"
 
 void token_list(struct account_routes *a, struct request *r);
+void token_list_of_account(struct account_routes *a, struct request *r);
 void token_post(struct account_routes *a, struct request *r);
 void token_delete(struct account_routes *a, struct request *r);
 

@@ -6,6 +6,7 @@ import { h, sentence } from './dom.js';
 import { counted, domainOf, parseCount, size } from './format.js';
 import { ask, assignedPasswordField, confirm, countField, field, sizeField } from './forms.js';
 import { changed, refresh, show } from './router.js';
+import { offeringTokens } from './tokens.js';
 import { toast } from './widgets.js';
 
 export const baseOf = account => path`accounts/${account.name}`;
@@ -74,31 +75,34 @@ export const release = name =>
     'The name was released.',
   );
 
+const askToBlock = account =>
+  ask('Block this account?', {
+    content: [
+      h(
+        'p',
+        sentence`${account.name} can no longer log in, and all sessions end. Incoming mail is still delivered.`,
+      ),
+      field('blocked', 'Reason', {
+        placeholder: 'Please contact support',
+        hint: 'The user sees this text when a login fails.',
+      }),
+      field('pauses', 'Pause forwarding and automatic replies', {
+        type: 'checkbox',
+        hint: 'Until the block ends, all incoming mail stays in the account.',
+      }),
+    ],
+    submitLabel: 'Block',
+    isDangerous: true,
+    submit: ({ blocked, pauses }) =>
+      put(`${baseOf(account)}/access`, {
+        blocked: blocked || 'Please contact support',
+        ...(pauses && { pause_forwarding: true }),
+      }),
+  });
+
 export const block = account =>
   changed(
-    ask('Block this account?', {
-      content: [
-        h(
-          'p',
-          sentence`${account.name} can no longer log in, and all sessions end. Incoming mail is still delivered.`,
-        ),
-        field('blocked', 'Reason', {
-          placeholder: 'Please contact support',
-          hint: 'The user sees this text when a login fails.',
-        }),
-        field('pauses', 'Pause forwarding and automatic replies', {
-          type: 'checkbox',
-          hint: 'Until the block ends, all incoming mail stays in the account.',
-        }),
-      ],
-      submitLabel: 'Block',
-      isDangerous: true,
-      submit: ({ blocked, pauses }) =>
-        put(`${baseOf(account)}/access`, {
-          blocked: blocked || 'Please contact support',
-          ...(pauses && { pause_forwarding: true }),
-        }),
-    }),
+    offeringTokens(account, () => askToBlock(account)),
     'The account is blocked.',
   );
 
@@ -221,16 +225,15 @@ export const disconnect = account =>
 export async function deleteAccount(account) {
   const { messages, storage, mailboxes } = account.quota;
   const content = `${counted(messages.used, 'message')} (${size(storage.used)}) in ${counted(mailboxes.used, 'folder')}`;
-  if (
-    !(await confirm(
+  const askToDelete = () =>
+    confirm(
       'Delete this account?',
       sentence`${account.name} is deleted with ${content}. This cannot be undone.`,
       'Delete account',
       () => remove(baseOf(account)),
       account.name,
-    ))
-  )
-    return;
+    );
+  if (!(await offeringTokens(account, askToDelete))) return;
   toast('The account was deleted.');
   history.replaceState(null, '', '#/accounts');
   await show();

@@ -4,6 +4,7 @@ import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
 import { ask, confirm, field, reveal } from './forms.js';
 import { changed, refresh } from './router.js';
+import { offeringTokens } from './tokens.js';
 import { actions, badge, button, card, deferred, muted, notice, rowButton, table } from './widgets.js';
 
 const ACTIONS = {
@@ -53,7 +54,7 @@ function secureForm(account) {
   ];
 }
 
-async function secure(account) {
+async function askToSecure(account) {
   let result;
   await ask('Secure this account?', {
     content: secureForm(account),
@@ -64,7 +65,7 @@ async function secure(account) {
       result = await post(`${account.base}/secure`, body);
     },
   });
-  if (!result) return;
+  if (!result) return false;
   await reveal(
     result.password_changed ? 'The account is secured' : 'All sessions have ended',
     [
@@ -74,6 +75,11 @@ async function secure(account) {
     ],
     result.password ? [['New password', result.password]] : [],
   );
+  return true;
+}
+
+async function secure(account) {
+  if (!(await offeringTokens(account, () => askToSecure(account)))) return;
   if (location.hash === linkTo(account, '/security')) await refresh();
   else location.hash = linkTo(account, '/security');
 }

@@ -1,5 +1,5 @@
 // tokens.js: the API tokens that are stored in the cluster.
-import { get, path, post, query, remove } from './api.js';
+import { get, may, path, post, query, remove } from './api.js';
 import { h, sentence } from './dom.js';
 import { time } from './format.js';
 import { ask, confirm, field, reveal } from './forms.js';
@@ -49,6 +49,22 @@ const revoke = ({ name }) =>
     ),
     'The token was revoked.',
   );
+
+// Runs `action`, which returns whether it has secured, blocked or deleted the account, and then offers
+// to revoke each token that the account has created. A control panel may depend on one.
+export async function offeringTokens(account, action) {
+  const none = { tokens: [] };
+  const listed = may('operate') ? get(path`accounts/${account.name}/tokens`).catch(() => none) : none;
+  if (!(await action())) return false;
+  for (const token of (await listed).tokens)
+    await confirm(
+      'Revoke this token too?',
+      sentence`The token ${token.name} was created by ${token.created_by}, and stays valid unless you revoke it. Programs that use it then lose their access.`,
+      'Revoke',
+      () => remove(path`tokens/${token.name}`),
+    );
+  return true;
+}
 
 const FIELDS = [
   ['Name', token => h('strong', token.name)],

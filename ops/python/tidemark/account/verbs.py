@@ -6,8 +6,8 @@ import urllib.parse
 from typing import Any, Callable, List, Optional
 
 from tidemark import sending
-from tidemark.account import (busy, erasing, importing, security, setting_text, show, table,
-                              user_list)
+from tidemark.account import (busy, derived, erasing, importing, security, setting_text, show,
+                              table, user_list)
 from tidemark.account_names import normal_name
 from tidemark.admin import Json, local_or_given, path_part
 from tidemark.cli.parser import Given
@@ -104,6 +104,12 @@ class Account:
         else:
             print("\n".join(lines))
 
+    def tokens(self) -> List[Json]:
+        return derived.tokens_of(self.admin, self.page, bool(self.said.revoke_tokens))
+
+    def offer_to_revoke(self, tokens: List[Json], may_ask: bool = True) -> None:
+        derived.offer_to_revoke(self.admin, tokens, bool(self.said.revoke_tokens), may_ask)
+
     def secure(self) -> None:
         body: dict[str, object] = {}
         if self.said.remove_second_factor:
@@ -115,6 +121,9 @@ class Account:
             body["password"] = read_new_password("new password for %s" % self.said.name)
         answer = self.admin.post(self.page + "/secure", body)
         self.report(answer, security.secured_lines(answer))
+        sys.stdout.flush()  # What follows may wait, and the password is shown only once.
+        derived.warn_of_standby(self.admin)
+        self.offer_to_revoke(self.tokens())
 
     def review(self) -> int:
         said = self.said
@@ -166,7 +175,9 @@ class Account:
     def delete(self) -> None:
         confirm_deletion(self.said.yes, lambda: setting_text.deletion_question(
             self.admin.get(self.page + "/quota")))
+        tokens = self.tokens()
         self.change("DELETE", self.page, None, "Deleted the account %s." % self.name, "deleted")
+        self.offer_to_revoke(tokens, not self.said.yes)
 
     def erase(self) -> None:
         erasing.erase(self.admin, self.page, self.said.name, self.said.earlier)
@@ -197,6 +208,7 @@ class Account:
         self.change("PUT", self.page + "/access",
                     {"blocked": self.said.why or user_list.BLOCKED, **pause},
                     "Blocked all logins to %s." % self.name, "blocked")
+        self.offer_to_revoke(self.tokens())
 
     def unblock(self) -> None:
         self.change("PUT", self.page + "/access", {"blocked": None},

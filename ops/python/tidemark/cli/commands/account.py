@@ -40,6 +40,9 @@ RATES = (
            minute.""", values.limit),
     Option("--traffic", "SIZE", """The maximum amount of data that the clients send and receive
            per day.""", values.limit))
+REVOKE_TOKENS = Option("--revoke-tokens", "", """Also revoke the admin tokens that the account has
+                       created. Otherwise the command names them, and asks in a terminal.""",
+                       yields=True)
 
 COMMAND = Command(
     "create, change, delete and list the accounts of a running server, and set their quotas",
@@ -56,7 +59,8 @@ COMMAND = Command(
           An account without a local password gets one only if you specify it.""", (NAME,),
           (Option("--ask-password", "", """Prompt for the new password, or read it from
                   stdin."""), SECRET[-1],
-           Option("--remove-second-factor", "", "Also remove the account's second factor.")),
+           Option("--remove-second-factor", "", "Also remove the account's second factor."),
+           REVOKE_TOKENS),
           "With --json, the command prints the response of the admin API instead."),
      Verb("review", "show, remove or confirm what an intruder may have left",
           "account.verbs:Account.review",
@@ -131,8 +135,8 @@ COMMAND = Command(
           (Word("OLD", "name", "the former name", options.nonempty),), json=DONE % "released"),
      Verb("delete", "delete an account and its mail", "account.verbs:Account.delete",
           """Removes an account and all of its mail. The nodes erase the data from their files
-          within the time erasure.deadline (30 days by default).""", (NAME,), (YES,),
-          DONE % "deleted"),
+          within the time erasure.deadline (30 days by default).""", (NAME,),
+          (YES, REVOKE_TOKENS), DONE % "deleted"),
      Verb("erase", "erase a deleted account from all nodes' files now",
           "account.verbs:Account.erase",
           """Erases a deleted account from the files of all nodes now, and waits until that is
@@ -172,7 +176,7 @@ COMMAND = Command(
           sessions. Rejected clients receive the text WHY. Mail is still delivered, and master
           users can still log in to the account.""", (NAME, Word("WHY", "why")),
           (Option("--pause-forwarding", "", """Until the block ends, send no mail for the account's
-                  forwarding, filters or vacation reply.""", yields=True),),
+                  forwarding, filters or vacation reply.""", yields=True), REVOKE_TOKENS),
           json=DONE % "blocked"),
      Verb("unblock", "allow logins to a blocked account again", "account.verbs:Account.unblock",
           "", (NAME,), json=DONE % "unblocked"),
