@@ -1,6 +1,7 @@
 #include "replication/partition/renumber.h"
 
 #include "replication/partition/owner.h"
+#include "replication/partition/renumber_sessions.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/standby_feed.h"
@@ -45,8 +46,9 @@ struct renumber {
 	struct listed *at;
 	size_t count, capacity;
 	size_t next;
-	uint32_t last; /* UIDVALIDITY that was given */
-	bool given_up; /* while LISTING: it ends when it comes back */
+	GPtrArray *endings; /* Tm__Record, in the arena; those that are still to be made */
+	uint32_t last;      /* UIDVALIDITY that was given */
+	bool given_up;      /* while LISTING: it ends when it comes back */
 };
 
 /* ---- on the loader thread ---- */
@@ -120,6 +122,9 @@ static int list(struct renumber *r)
 	arena_init(&names);
 	if (rc == OK)
 		rc = store_accounts(w.snapshot, r->partition->id, &names, walk_account, &w);
+	if (rc == OK)
+		rc = renumber_sessions_list(w.snapshot, r->partition->id, r->below, &r->arena,
+					    r->endings);
 	arena_free(&names);
 	arena_free(&w.arena);
 	store_snapshot_close(&w.snapshot);
@@ -283,12 +288,31 @@ static Tm__Change *go_on(struct renumber *r, struct arena *a, size_t room)
 	return c;
 }
 
+static Tm__Change *end_sessions(struct renumber *r, struct arena *a, size_t room)
+{
+	Tm__Change *c = arena_alloc(a, sizeof(*c));
+	size_t bytes = 0;
+
+	tm__change__init(c);
+	c->records = arena_alloc(a, r->endings->len * sizeof(*c->records));
+	while (r->endings->len > 0) {
+		const Tm__Record *record = r->endings->pdata[r->endings->len - 1];
+
+		bytes += tm__record__get_packed_size(record) + ROW_OVERHEAD_BYTES;
+		if (bytes > room && c->n_records > 0)
+			break;
+		c->records[c->n_records++] = arena_copy_message(a, &record->base);
+		(void)g_ptr_array_remove_index(r->endings, r->endings->len - 1);
+	}
+	return c;
+}
+
 Tm__Change *renumber_evaluate(struct renumber *r, struct arena *a, size_t room)
 {
 	switch (r->stage) {
 	case BEGIN: return begin(r, a);
 	case LIST: start_list(r); return NULL;
-	case RENUMBER: return go_on(r, a, room);
+	case RENUMBER: return r->endings->len > 0 ? end_sessions(r, a, room) : go_on(r, a, room);
 	case LISTING:
 	case DONE: break;
 	}
@@ -331,6 +355,7 @@ struct renumber *renumber_new(struct partition *p)
 	r->partition = p;
 	r->loss = p->replica.config.loss;
 	arena_init(&r->arena);
+	r->endings = g_ptr_array_new();
 	if (p->accounts.values.renumber_below != 0 && !renumber_is_due(p)) {
 		r->below = p->accounts.values.renumber_below;
 		r->last = p->accounts.values.last_uidvalidity;
@@ -364,7 +389,8 @@ void renumber_free(struct renumber **rr)
 	if (r == NULL)
 		return;
 	assert(r->stage != LISTING);
-	arena_free(&r->arena);
+	arena_wipe(&r->arena);
+	g_ptr_array_unref(r->endings);
 	free(r->at);
 	free(r);
 	*rr = NULL;

@@ -12,7 +12,8 @@
  *      stays (log_write.keep_mark), afterwards it is this that a restart goes on from.
  *      In a restored copy, the same change pauses the push subscriptions (rule PS3).
  *   2  a loader lists the mailboxes with a lower UIDVALIDITY; nobody can make new ones meanwhile.
- *   3  records with their rows, a batch after the other; the last clears renumber_below.
+ *   3  records that end the console sessions (renumber_sessions.h).
+ *   4  records with the mailboxes' rows, a batch after the other; the last clears renumber_below.
  *
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_RENUMBER_H

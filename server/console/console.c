@@ -169,7 +169,7 @@ struct console *console_new(const struct console_options *o)
 	c->not_before_ms = (int64_t)(clock_real_us() / 1000);
 	c->local_not_before_ms = c->not_before_ms;
 	if (o->data != NULL) {
-		c->sessions_file = g_build_filename(o->data, "console-sessions", NULL);
+		c->sessions_file = g_build_filename(o->data, CONSOLE_SESSIONS_FILE, NULL);
 		c->local_not_before_ms = load_sessions_file(c->sessions_file, c->not_before_ms);
 	}
 	c->slots = fair_new(&slot_limits);

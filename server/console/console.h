@@ -21,6 +21,9 @@
 
 #include <stdint.h>
 
+/* In the data directory. Without it, the sessions of the node's own tokens have ended (WC4). */
+#define CONSOLE_SESSIONS_FILE "console-sessions"
+
 struct console;
 
 /* All of these must outlive the console. */

@@ -3,12 +3,14 @@
 #include "replication/coordinator/known_nodes.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/replica/config_row.h"
+#include "server/console/console.h"
 #include "server/main/stores_file.h"
 #include "storage/base/err.h"
 #include "storage/datadir/db.h"
 #include "storage/state/store_cold.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 enum { COPIES = 3 }; /* of each partition, if nothing else is configured */
 
@@ -121,6 +123,9 @@ int restored_mark(const char *dir, uint32_t above, bool whole, struct buf *why)
 	if (db->identity.clustered && !whole)
 		rc = check_whole(db, dir, why);
 	if (rc == OK) {
+		g_autofree char *sessions = g_build_filename(dir, CONSOLE_SESSIONS_FILE, NULL);
+
+		(void)unlink(sessions);
 		rc = renumber_wanted_mark(dir, above);
 		if (rc != OK)
 			buf_printf(why, "cannot write to %s", dir);
