@@ -17,6 +17,7 @@
 #include "server/main/process_memory.h"
 #include "server/main/restored.h"
 #include "server/main/server.h"
+#include "server/main/setting_changes.h"
 #include "server/main/standby_commands.h"
 #include "server/main/standby_server.h"
 #include "server/main/store_check.h"
@@ -100,6 +101,10 @@ static const char usage[] =
 	"       tidemarkd --config FILE --get-settings\n"
 	"                   used by `tidemark restore`: print all settings and keys of accounts\n"
 	"                   and domains in a stopped server's data directory, as lines of JSON\n"
+	"       tidemarkd --get-changes CHANGES\n"
+	"       tidemarkd --config FILE --put-settings\n"
+	"                   used by `tidemark restore`: print a backup's changes of settings, or\n"
+	"                   store such changes from stdin in a restored data directory\n"
 	"       tidemarkd --config FILE --passwords\n"
 	"                   print the password hashes and second factors in a stopped server's\n"
 	"                   data directory, as lines of JSON\n";
@@ -128,6 +133,7 @@ struct options {
 	const char *dns_domain;
 	const char *standby;       /* an action */
 	const char *replay;        /* a file of changes */
+	const char *get_changes;   /* likewise */
 	partition_id only;         /* of one partition, if has_only */
 	const char *merge;         /* another data directory */
 	const char *create, *join; /* uuids */
@@ -135,7 +141,7 @@ struct options {
 	unsigned nodes, partitions, node, above, until;
 	guint64 last_entry;
 	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
-	bool verify_packs, found_cluster, forget_installation, get_settings;
+	bool verify_packs, found_cluster, forget_installation, get_settings, put_settings;
 	struct server_options server;
 };
 
@@ -216,6 +222,8 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'K': o->verify_packs = true; return true;
 	case 'G': o->forget_installation = true; return true;
 	case 'g': o->get_settings = true; return true;
+	case 'x': o->get_changes = value; return true;
+	case 'X': o->put_settings = true; return true;
 	case 'W': o->passwords = true; return true;
 	case 'V': o->version = true; return true;
 	case 'h': o->help = true; return true;
@@ -256,6 +264,12 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "whole", no_argument, NULL, 'w' },
 		{ "verify-packs", no_argument, NULL, 'K' },
 		{ "get-settings", no_argument, NULL, 'g' },
+		{ "g", no_argument, NULL, 'g' }, /* released abbreviations */
+		{ "ge", no_argument, NULL, 'g' },
+		{ "get", no_argument, NULL, 'g' },
+		{ "get-", no_argument, NULL, 'g' },
+		{ "get-changes", required_argument, NULL, 'x' },
+		{ "put-settings", no_argument, NULL, 'X' },
 		{ "passwords", no_argument, NULL, 'W' },
 		{ "accept-loss", no_argument, NULL, 'a' },
 		{ "repair-names", no_argument, NULL, 'n' },
@@ -483,7 +497,7 @@ static int merge(const struct config *config, const char *dir)
 	return end(rc, &why);
 }
 
-static int print_stored(const struct config *config, int (*print)(struct db *db))
+static int with_stored(const struct config *config, int (*use)(struct db *db))
 {
 	struct db_options d = { .dir = config->data, .must_exist = true };
 	struct db *db = NULL;
@@ -491,8 +505,17 @@ static int print_stored(const struct config *config, int (*print)(struct db *db)
 	int rc = db_open(&d, &db, &why);
 
 	if (rc == OK)
-		rc = print(db);
+		rc = use(db);
 	db_close(&db);
+	return end(rc, &why);
+}
+
+static int print_changes(const char *path)
+{
+	struct buf why = { 0 };
+	int rc = setting_changes_print(path);
+
+	buf_printf(&why, "%s: %s", path, err_name(rc));
 	return end(rc, &why);
 }
 
@@ -661,6 +684,8 @@ int main(int argc, char **argv)
 		return store_check(o.check_store, o.digests);
 	if (o.verify_copy != NULL)
 		return verify_copy_main(o.verify_copy);
+	if (o.get_changes != NULL)
+		return print_changes(o.get_changes);
 	if (o.encryption_of != NULL)
 		return encryption_print(o.encryption_of);
 	if (!is_configured)
@@ -675,8 +700,9 @@ int main(int argc, char **argv)
 		     : o.standby != NULL     ? change_standby(&config, o.standby)
 		     : o.found_cluster       ? found_with_data(&config)
 		     : o.forget_installation ? forget_installation(&config)
-		     : o.passwords           ? print_stored(&config, passwords_print)
-		     : o.get_settings        ? print_stored(&config, stored_settings_print)
+		     : o.passwords           ? with_stored(&config, passwords_print)
+		     : o.get_settings        ? with_stored(&config, stored_settings_print)
+		     : o.put_settings        ? with_stored(&config, setting_changes_put)
 		     : o.verify_packs        ? pack_audit_main(&config)
 		     : o.restored            ? mark_restored(&config, &o)
 		     : o.create != NULL || o.join != NULL ? set_up(&config, &o)

@@ -5,6 +5,7 @@
 #include "storage/base/entry_name.h"
 #include "storage/base/err.h"
 #include "storage/base/special_use.h"
+#include "storage/change/pauses.h"
 #include "storage/state/store.h"
 
 #include <glib.h>
@@ -16,8 +17,7 @@ struct settings_walk {
 	struct arena arena;
 };
 
-/* Steals `j`, which is NULL if a stored name is not UTF-8. */
-static int print_json_line(json_t *j)
+int stored_settings_print_line(json_t *j)
 {
 	if (j == NULL)
 		return ERR_CORRUPT;
@@ -61,8 +61,9 @@ static json_t *stored_folder(const struct stored_account *a, const struct stored
 	if (m->counters->seen_chosen)
 		set_annotation(annotations, span_str(ENTRY_SEEN),
 			       span_str(m->counters->own_seen ? "own" : "common"));
-	return json_pack("{s:b, s:o, s:o}", "kept", (m->row->special_use & USE_KEPT) != 0, "rights",
-			 row_to_json(m->rights), "annotations", annotations);
+	return json_pack("{s:I, s:b, s:o, s:o}", "id", (json_int_t)m->row->id, "kept",
+			 (m->row->special_use & USE_KEPT) != 0, "rights", row_to_json(m->rights),
+			 "annotations", annotations);
 }
 
 static json_t *stored_names(const struct span *names, size_t count)
@@ -72,6 +73,21 @@ static json_t *stored_names(const struct span *names, size_t count)
 	for (size_t i = 0; i < count; i++)
 		(void)json_array_append_new(list, json_stringn(names[i].at, names[i].bytes));
 	return list;
+}
+
+static bool has_sending_script(const struct stored_account *a)
+{
+	bool has = false;
+
+	for (size_t i = 0; !has && i < a->metadata_count; i++) {
+		const struct stored_entry *e = &a->metadata[i];
+		g_autofree char *name = g_strndup(e->name.at, e->name.bytes);
+
+		has = e->mailbox.v == 0 &&
+		      pauses_is_sending_script(name,
+					       span_of(e->row->value.data, e->row->value.len));
+	}
+	return has;
 }
 
 static int print_stored_account(void *data, const Tm__AccountRow *row)
@@ -87,17 +103,19 @@ static int print_stored_account(void *data, const Tm__AccountRow *row)
 	for (size_t i = 0; i < a.mailbox_count; i++)
 		(void)json_object_set_new(folders, a.mailboxes[i].row->name,
 					  stored_folder(&a, &a.mailboxes[i]));
-	return print_json_line(json_pack(
-		"{s:o, s:o, s:o, s:o, s:o, s:o}", "account", row_to_json(row), "quota",
-		row_to_json(a.quota), "annotations", stored_annotations(&a, 0), "subscriptions",
-		stored_names(a.subscriptions, a.subscription_count), "declined",
-		stored_names(a.declined, a.declined_count), "folders", folders));
+	return stored_settings_print_line(
+		json_pack("{s:o, s:b, s:o, s:o, s:o, s:o, s:o}", "account", row_to_json(row),
+			  "scripts_send", has_sending_script(&a), "quota", row_to_json(a.quota),
+			  "annotations", stored_annotations(&a, 0), "subscriptions",
+			  stored_names(a.subscriptions, a.subscription_count), "declined",
+			  stored_names(a.declined, a.declined_count), "folders", folders));
 }
 
 static int print_directory_row(void *data, const char *key, const Tm__DirectoryRow *row)
 {
 	(void)data;
-	return print_json_line(json_pack("{s:s, s:o}", "key", key, "row", row_to_json(row)));
+	return stored_settings_print_line(
+		json_pack("{s:s, s:o}", "key", key, "row", row_to_json(row)));
 }
 
 static int print_partition_settings(struct db *db, struct settings_walk *w)
@@ -111,9 +129,9 @@ static int print_partition_settings(struct db *db, struct settings_walk *w)
 	if (rc == OK)
 		rc = store_partition(w->snapshot, w->partition, &row);
 	if (rc == OK)
-		rc = print_json_line(json_pack("{s:i, s:[I, I]}", "partition", (int)w->partition.v,
-					       "position", (json_int_t)row.applied_version,
-					       (json_int_t)row.applied_seq));
+		rc = stored_settings_print_line(
+			json_pack("{s:i, s:[I, I]}", "partition", (int)w->partition.v, "position",
+				  (json_int_t)row.applied_version, (json_int_t)row.applied_seq));
 	if (rc == OK)
 		rc = store_directory(w->snapshot, w->partition, &w->arena, print_directory_row,
 				     NULL);

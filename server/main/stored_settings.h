@@ -4,7 +4,8 @@
  *	{"partition":3, "position":[VERSION,SEQ]}
  *	{"key":"domain/example.org", "row":DirectoryRow}
  *	{"account":AccountRow, "quota":QuotaRow, "annotations":{NAME:BASE64}, "subscriptions":[..],
- *	 "declined":[..], "folders":{NAME:{"kept":false, "rights":RightsRow, "annotations":{..}}}}
+ *	 "declined":[..], "scripts_send":false,
+ *	 "folders":{NAME:{"id":7, "kept":false, "rights":RightsRow, "annotations":{..}}}}
  *
  * A folder's special use and its choice of \Seen are annotations, as in IMAP. The output contains
  * secrets that no route reveals. Thread: main; nothing runs. */
@@ -13,7 +14,11 @@
 
 #include "storage/datadir/db.h"
 
+#include <jansson.h>
+
 /* Writes to stdout. Returns 0 or ERR_*. */
 int stored_settings_print(struct db *db);
+/* Steals `j`, which is NULL if a stored name is not UTF-8. */
+int stored_settings_print_line(json_t *j);
 
 #endif

@@ -58,6 +58,8 @@ int changes_write(struct db *db, const struct log_pos *from, const struct log_po
 struct replay {
 	struct db *db;
 	struct replay_limit limit;
+	int (*take)(struct replay *r, partition_id p, log_seq seq, struct span row);
+	changes_entry_fn *visit; /* only for changes_each(), which has no `db` */
 
 	/* Of the partition at hand. */
 	bool has_partition;
@@ -199,8 +201,8 @@ static int read_row(struct replay *r, FILE *f, struct buf *row, bool *ret_more)
 	buf_reserve(row, bytes);
 	if (fread(row->at, 1, bytes, f) != bytes)
 		return ferror(f) ? ERR_IO : ERR_CORRUPT;
-	return take_row(r, (partition_id){ be16_get(head) }, (log_seq){ be64_get(head + 2) },
-			span_of(row->at, bytes));
+	return r->take(r, (partition_id){ be16_get(head) }, (log_seq){ be64_get(head + 2) },
+		       span_of(row->at, bytes));
 }
 
 static int read_rows(struct replay *r, FILE *f)
@@ -222,7 +224,7 @@ static int read_rows(struct replay *r, FILE *f)
 
 int changes_replay(struct db *db, const char *path, struct replay_limit limit, struct buf *why)
 {
-	struct replay r = { .db = db, .limit = limit };
+	struct replay r = { .db = db, .limit = limit, .take = take_row };
 	FILE *f = fopen(path, "re");
 
 	if (f == NULL) {
@@ -255,4 +257,75 @@ int changes_settle(struct db *db, partition_id p, struct db_partition *ret)
 		return rc;
 	rc = catch_up(db->state_kv, db->log, ret->p, ret->log.last.seq);
 	return rc < 0 ? rc : db_partition(db, p, ret);
+}
+
+int changes_forget_log(struct db *db)
+{
+	int rc = OK;
+
+	for (partition_id p = { 0 }; rc == OK && p.v < db->identity.partitions; p.v++)
+		rc = changes_settle(db, p, &(struct db_partition){ 0 });
+	if (rc == OK)
+		rc = kv_flush(db->state_kv);
+	for (partition_id p = { 0 }; rc == OK && p.v < db->identity.partitions; p.v++) {
+		struct db_partition settled;
+
+		rc = db_partition(db, p, &settled);
+		if (rc < 0 || settled.log.last.seq.v == settled.log.base.seq.v)
+			continue;
+		struct log_write w = {
+			.partition = p, .done = written, .begin = true, .base = settled.applied
+		};
+
+		log_submit(db->log, &w);
+		rc = log_step(db->log);
+	}
+	return rc;
+}
+
+/* ---- reading without a data directory ---- */
+
+static int visit_entry(const struct replay *r, partition_id p, const struct log_entry *e)
+{
+	struct arena a;
+	Tm__LogEntry *entry;
+
+	arena_init(&a);
+	int rc = log_entry_decode(e, &a, &entry);
+
+	if (rc == OK)
+		rc = r->visit(p, (struct log_pos){ e->seq, e->version }, entry);
+	arena_wipe(&a);
+	return rc;
+}
+
+static int visit_row(struct replay *r, partition_id p, log_seq seq, struct span row)
+{
+	struct log_entry *e = NULL;
+	bool is_lost = false;
+
+	if (r->partition.v != p.v)
+		entry_group_reset(&r->group);
+	r->partition = p;
+	int rc = log_row_get_despite_loss(row, p, seq, NULL, &e, &is_lost);
+	const struct log_entry *whole = rc == OK ? entry_group_add(&r->group, e) : NULL;
+
+	if (whole != NULL)
+		rc = visit_entry(r, p, whole);
+	log_entry_unref(&e);
+	return rc;
+}
+
+int changes_each(const char *path, changes_entry_fn *fn)
+{
+	struct replay r = { .take = visit_row, .visit = fn };
+	FILE *f = fopen(path, "re");
+
+	if (f == NULL)
+		return file_error();
+	int rc = read_rows(&r, f);
+
+	entry_group_free(&r.group);
+	(void)fclose(f);
+	return rc;
 }

@@ -26,5 +26,13 @@ struct replay_limit {
 int changes_replay(struct db *db, const char *path, struct replay_limit limit, struct buf *why);
 /* What was replayed becomes rows at once, for who reads them without a start. Thread: main. */
 int changes_settle(struct db *db, partition_id p, struct db_partition *ret);
+/* Settles all partitions and empties their logs, so that a new replica gets the rows instead of the
+ * entries. Thread: main. */
+int changes_forget_log(struct db *db);
+
+typedef int changes_entry_fn(partition_id p, struct log_pos at, const Tm__LogEntry *entry);
+/* Calls `fn` for each entry of such a file, and stops at its first error. It needs no data
+ * directory, so large chunks consist of zeros. Thread: any. */
+int changes_each(const char *path, changes_entry_fn *fn);
 
 #endif

@@ -55,7 +55,7 @@ static bool may_name_other_account(struct span text)
 
 /* Errs toward true, so that no trick of the syntax escapes the pause. In a script of several
  * pieces, a command could span two of them. */
-static bool is_sending_script(const char *entry, struct span text)
+bool pauses_is_sending_script(const char *entry, struct span text)
 {
 	return entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, UINT32_MAX) &&
 	       (!entry_name_is_within(entry, ENTRY_SIEVE_SCRIPTS, 1) || has_sending_action(text) ||
@@ -80,11 +80,11 @@ static bool has_sending_script(const struct account *a, const Tm__SetMetadata *o
 		const Tm__SetMetadataEntry *to = op->entries[i];
 
 		if (!to->remove &&
-		    is_sending_script(to->name, span_of(to->value.data, to->value.len)))
+		    pauses_is_sending_script(to->name, span_of(to->value.data, to->value.len)))
 			return true;
 	}
 	while ((m = metadata_next(&w)) != NULL && m->mailbox == 0)
-		if (!sets_entry(op, m->name) && is_sending_script(m->name, m->value))
+		if (!sets_entry(op, m->name) && pauses_is_sending_script(m->name, m->value))
 			return true;
 	return false;
 }

@@ -19,6 +19,8 @@
 #include "storage/base/pause.h"
 #include "storage/change/evaluate.h"
 
+/* Returns whether this annotation of an account is a script that may send mail. Thread: any. */
+bool pauses_is_sending_script(const char *entry, struct span text);
 /* Returns the bits of enum pause for the settings that the account has (PA1). */
 uint32_t pauses_due(const struct account *a);
 /* Applies PA2 to a change of the account's own annotations. */

@@ -52,12 +52,12 @@ static int chunk_get(struct log_entry *e, struct span value, struct bulk *b, boo
 	const char *rest = value.at + APART_BYTES;
 	size_t before = be32_get((const uint8_t *)rest - 4), bytes = value.bytes - APART_BYTES;
 
-	if (b == NULL || before > bytes)
+	if ((b == NULL && ret_is_lost == NULL) || before > bytes)
 		return ERR_CORRUPT;
 	memcpy(e->at, rest, before);
 	memcpy(e->at + before + e->place.bytes, rest + before, bytes - before);
 	atomic_store(&e->placed, true);
-	int rc = bulk_read(b, &e->place, e->at + before);
+	int rc = b == NULL ? ERR_IO : bulk_read(b, &e->place, e->at + before);
 
 	if (ret_is_lost == NULL || (rc != ERR_CORRUPT && rc != ERR_IO))
 		return rc;

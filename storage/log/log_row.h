@@ -18,7 +18,8 @@ void log_row_put(struct kv_batch *to, const struct log_entry *e, bool is_apart, 
 /* ERR_CORRUPT, or what bulk_read() says. *ret is the caller's. Around it: bulk_enter(). */
 int log_row_get(struct span value, partition_id p, log_seq seq, struct bulk *b,
 		struct log_entry **ret);
-/* Works like log_row_get(), but an unreadable chunk becomes zeros and sets *ret_is_lost. */
+/* Works like log_row_get(), but an unreadable chunk becomes zeros and sets *ret_is_lost. So does
+ * any chunk if `b` is NULL. */
 int log_row_get_despite_loss(struct span value, partition_id p, log_seq seq, struct bulk *b,
 			     struct log_entry **ret, bool *ret_is_lost);
 bool log_row_version(struct span value, uint64_t *ret);        /* false: it is none */

@@ -10,11 +10,14 @@ import time
 import pytest
 
 from lib import erasure
+from lib.backups import next_second
+from lib.bitflips import run_script
 from lib.guard_site import BLOCK, MASTER, Site
 from lib.http_users import base64url
 from lib.jmapc import Jmap
 from lib.push_service import VAPID, Device, push_section
 from lib.server import ROOT, binary, certificates
+from lib.standbys import run_command
 from lib.variants import slow
 from lib.waiting import wait_until
 
@@ -407,6 +410,21 @@ def test_a_restart_resumes_and_a_restored_copy_waits(own_site):
     with reloaded(site, "push: {", "push: {resume-restored: true, "):
         site.deliver(user)
         device.reconnect().catch_up()
+
+
+@pytest.mark.ci
+def test_a_subscription_that_has_ended_does_not_return_from_a_backup(own_site, tmp_path):
+    site, server, user = own_site, own_site.server, own_site.user()
+    stolen, own = (new_device(site, user).subscribe() for _ in range(2))
+    run_command(site.admin, "backup", "--to", tmp_path)
+    first = next_second()
+    assert stolen.call("set", destroy=[stolen.id])["destroyed"]
+    run_command(site.admin, "backup", "--to", tmp_path)
+    assert server.stop() == 0
+    shutil.rmtree(server.data)
+    assert run_script("restore", "--from", tmp_path, "--to", server.data, "--at", first)[0] == 0
+    server.start()
+    assert own.reconnect().ids() == [own.id]
 
 
 @pytest.mark.slow

@@ -18,6 +18,7 @@ from lib.server import ROOT, binary
 from lib.variants import slow
 from lib.waiting import let_time_pass, wait_until
 from tidemark.admin import Admin
+from tidemark.backup import revocations
 from tidemark.backup.choose import newest_before
 from tidemark.backup.recreating import recreate
 from tidemark.backup.saved import (Partition, Saved, SavedAccount, Selection, saved_settings,
@@ -57,6 +58,19 @@ COMPARED = {
                   "disabled_elsewhere binding provider_link",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}
+# A restore keeps later revocations. The rules for AccountRow name their fields; for the others,
+# revocations.py and carrying.py have a function, and test_restore_revocations.py a check.
+REVOCABLE = {
+    "AccountRow": " ".join(sum(revocations.ROW_RULES, ("paused", "suspended"))),
+    "DomainRow": "state suspension", "RightsRow": "entries", "DirectoryRow": "token push standby",
+    "ENTRY": "SIEVE_SCRIPTS SIEVE_LIST AWAY IDENTITIES KEEP ADDRESSES FORWARDING"}
+# These let no client in, so they return as they were. Aliases and keys may be what is missing.
+GRANTS_NOTHING = {
+    "AccountRow": "former_names names settled commands_max traffic_max keep_deleted has_kept "
+                  "userdb_limits",
+    "DomainRow": "name created limits totals catch_all alias_of adopted",
+    "DirectoryRow": "domain send_counter dkim certificate name",
+    "ENTRY": "SPECIAL_USE SEEN SORT_ORDER SIEVE_DONE JMAP VACATION SENDING SUBMITTED"}
 # The routes of protocol 10 record their own times and authors.
 BEFORE_FINALIZE = "password password_set password_set_by secured".split()
 
@@ -75,6 +89,11 @@ def fields_of(message):
     body = re.search(r"^message %s \{(.*?)^\}" % message, source("proto/row.proto"), re.M | re.S)
     return {name: kind for kind, name in re.findall(r"^ +(?:repeated )?(\w+) (\w+) = \d+;",
                                                     body[1], re.M)}
+
+
+def entry_names():
+    return [found for path in glob.glob(ROOT + "/s*/**/*.[ch]", recursive=True)
+            for found in re.findall(r'#define ENTRY_(\w+) .*"(/.*)"', source(path))]
 
 
 @pytest.fixture
@@ -230,11 +249,18 @@ def check_every_setting_has_a_rule(lines):
     unset["TABLE"] = set(re.findall(r"\bTABLE_(\w+) = \d", source("storage/kv/keys.h")))
     entries = " ".join(name for a in accounts for owner in (a, *a["folders"].values())
                        for name in owner["annotations"])
-    unset["ENTRY"] = {name for path in glob.glob(ROOT + "/s*/**/*.[ch]", recursive=True)
-                      for name, text in re.findall(r'#define ENTRY_(\w+) .*"(/.*)"', source(path))
-                      if text not in entries}
+    unset["ENTRY"] = {name for name, text in entry_names() if text not in entries}
     assert not [(kind, name) for kind, names in unset.items()
                 for name in names - ruled(kind) - ruled(kind, [COMPARED])]
+
+
+def test_every_setting_has_a_rule_for_later_revocations():
+    kinds = {kind: set(fields_of(kind)) for kind in ("AccountRow", "DomainRow", "RightsRow",
+                                                     "DirectoryRow")}
+    kinds["ENTRY"] = {name for name, _ in entry_names()}
+    rules = NEW_IDENTITY, NO_SETTING, REVOCABLE, GRANTS_NOTHING
+    assert {kind: names ^ ruled(kind, rules) for kind, names in kinds.items()} == dict.fromkeys(
+        kinds, set())
 
 
 def interrupt_restores(shop, selection, check, client=Admin):
@@ -350,7 +376,7 @@ def test_what_was_paused_does_not_come_back_to_life(shop):
     shop.server.admin.delete(ANN)
     said, result = shop.ops("restore", ANN, "--into")
     omitted, = result["not_restored"]
-    assert "joe" in omitted and "paused" in omitted and "account secure NAME" in said
+    assert "joe" in omitted and "paused" in omitted and "are as in the backup" not in said
     review = shop.ask("GET", PAGE + "/review")
     assert (review["paused"], review["shares"]) == (["filters", "vacation"], [])
     assert shop.ask("GET", PAGE)["pause_forwarding"]

@@ -14,7 +14,7 @@ import time
 import pytest
 
 from lib import disks, erasure, history, jmapc
-from lib.backups import expunge, rescue, take_copy
+from lib.backups import expunge, next_second, rescue, take_copy
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                           flip_in_mail, random_mail, run_script, scrub, write_to_files)
 from lib.cold_commands import wait_packed
@@ -26,11 +26,14 @@ from lib.managesievec import Sieve
 from lib.packing import FAST, packs, reasons, wait_rounds
 from lib.popc import Pop
 from lib.ports import free_ports
-from lib.server import Admin, with_hooks
+from lib.server import Admin, binary, with_hooks
 from lib.standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
                           recorded_epochs, run_command, standby_port)
 from lib.waiting import let_time_pass, wait_until
+from tidemark import admin as tool_admin
+from tidemark.backup.saved import settings_in
 from tidemark.standby.report import absence_text, combined, unreadable_lines
+from tidemark.valid_access import report_valid_access_of
 
 pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
@@ -150,6 +153,41 @@ def test_a_disaster_loses_nothing_before_the_printed_time(main, standby):
     assert filecmp.cmp(main.data + "/secret", standby.data + "/secret", shallow=False)
     assert standby.status() == {"state": "none"} and standby.stop() == 0
     assert_consistent(standby.data)
+
+
+def test_a_promotion_lacks_only_the_revocations_that_were_warned_of(main, standby, capsys):
+    def warnings():
+        done = run_command(main.admin, "account", "secure", "ann")
+        assert done.returncode == 0, done.stderr
+        return done.stderr
+
+    def access_version(site):
+        assert site.stop() == 0
+        return next(line["account"]["access_version"] for line in settings_in(binary(), site.data)
+                    if line.get("account", {}).get("name") == "eve")
+
+    main.admin.checked("POST", "/tokens", {"name": "panel", "rights": "all"})
+    main.admin.checked("PUT", "/accounts/eve/role", {"role": "support"})
+    assert "standby" not in warnings()
+    assert standby.stop() == 0
+    assert "the standby does not have this change" in warnings()
+    before = access_version(main)
+    standby.succeed("promote")
+    report_valid_access_of(tool_admin.Admin("127.0.0.1:%d" % standby.start().ports["admin"]))
+    said = capsys.readouterr().err
+    assert "later: panel (all)" in said and "later: eve (support)" in said
+    assert access_version(standby) > before, "the console sessions must have ended"
+
+
+def test_a_restore_does_not_readmit_a_removed_standby(main, standby, tmp_path):
+    run_command(main.admin, "backup", "--to", tmp_path)
+    first = next_second()
+    main.admin.checked("DELETE", "/standby")
+    run_command(main.admin, "backup", "--to", tmp_path)
+    assert main.stop() == 0
+    shutil.rmtree(main.data)
+    code, said, _ = run_script("restore", "--from", tmp_path, "--to", main.data, "--at", first)
+    assert code == 0 and main.start().status() == {"state": "none"}, said
 
 
 def test_a_switch_there_and_back_keeps_all_mail_and_its_uids(main, standby):

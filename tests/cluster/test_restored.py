@@ -8,10 +8,14 @@ import subprocess
 import pytest
 
 from lib import imapc, moves
+from lib.backups import next_second
 from lib.clusters import ROOT, Account, Cluster
+from lib.consolec import Console
 from lib.imapc import Lit
 from lib.mails import simple_mail
 from lib.server import Server, binary
+from lib.variants import slow
+from node_commands import ops
 
 NODES, COPIES, PARTITIONS = 5, 3, 16
 PEOPLE = 6
@@ -159,3 +163,46 @@ def test_all_accounts_come_back_on_one_node_and_on_three(lost, tmp_path):
         assert alone.stop() == 0
     finally:
         alone.remove()
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("copies", [3, *slow(2)])
+def test_a_restored_cluster_keeps_later_revocations_on_every_node(make_cluster, tmp_path, copies):
+    """With two copies, no node's backup has all partitions. The first backups are of empty ones,
+    so the replayed logs begin with their first entries, which a new replica must not use."""
+    def back_up():
+        cluster.wait_healthy()
+        for node in cluster.ids():
+            ops(cluster, node, "backup", "--to", vault)
+
+    def console(of, node):
+        return Console(int(of.nodes[node]["console"].rpartition(":")[2]))
+
+    cluster, vault = make_cluster(partitions=4, options=["copies: %d" % copies]), tmp_path / "vault"
+    back_up()
+    admin, users = cluster.admin(1), [cluster.account() for _ in range(6)]
+    token = admin.checked("POST", "/tokens", {"name": "stolen", "rights": "all"})["token"]
+    for user in users:
+        cluster.connect(1, user).okay("SETACL INBOX demo lr")
+    session = console(cluster, 1).login("demo", "demo")
+    moment = next_second()
+    back_up()
+    admin.checked("DELETE", "/tokens/stolen")
+    for user in users:
+        cluster.connect(2, user).okay("DELETEACL INBOX demo")
+        admin.checked("PUT", "/accounts/" + user.name, {"password": "changed"})
+    admin.delete(users[0].name)
+    back_up()
+    cluster.close_clients()
+    code, said, result = restore(tmp_path / "data", [vault], "--at", moment)
+    assert code == 0 and result["returned_accounts"] == [users[0].name], said
+
+    new = make_cluster(3, data=tmp_path / "data")
+    new.wait_healthy()
+    session.port = console(new, 2).port
+    assert not session.is_signed_in()
+    new.kill(1)
+    assert console(new, 2).status("POST", "/session", {"token": token}) == 401
+    for user in users:
+        c = new.connect(3, Account(user.name, "changed", None))
+        assert "demo" not in repr(c.okay("GETACL INBOX").untagged)

@@ -229,6 +229,7 @@ def test_two_machines_switch_there_and_back_and_survive_a_disaster(make_site):
 
     stored = []
     site.sh(1, "ops/node init --partitions 8 && echo %s | ops/account add joe" % PASSWORD)
+    site.sh(1, "ops/account role joe support")
     assert "its own mail" in site.sh(1, "ops/node join --standby", fails=True)
     add_standby(1, 2, "--advertise 10.0.0.2")
     assert "is a standby" in site.sh(2, "ops/node init --advertise 10.0.0.2", fails=True)
@@ -240,6 +241,7 @@ def test_two_machines_switch_there_and_back_and_survive_a_disaster(make_site):
     site.sh(1, "ops/standby resync && ops/standby switch")
     add_standby(1, 2, "--advertise 10.0.0.2")
     site.machines[1].kill()
-    assert "acknowledged before" in site.sh(2, "ops/standby promote")
+    said = site.sh(2, "ops/standby promote")
+    assert "acknowledged before" in said and "joe (support)" in said
     assert bodies(site.connect(2)) == stored
     site.sh(2, "ops/node token")

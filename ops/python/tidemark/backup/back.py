@@ -170,6 +170,8 @@ class Back:
         Denials always return. `identities` are those of `then` and `now`."""
         self.then, self.now, self.result, self.progress = then, now, result, progress
         self.may_grant = may_grant
+        # Takes from the ACL of a recreated folder what was revoked later.
+        self.narrow: Callable[[Target, dict[str, str]], dict[str, str]] = lambda _, guests: guests
         self.is_secured_since = bool(identities and identities[1].was_secured_since(identities[0]))
         self.had_pauses = bool(identities and identities[0].has_pauses)
         self.omissions: list[str] = []
@@ -194,13 +196,15 @@ class Back:
         """A folder that is gone comes back with what it was for, if nothing else is that now."""
         if name in self.here:
             return
+        guests = guests_of(self.then, name) if name == source.name else {}
+        guests = guests and self.narrow(source, guests)  # slow, so before anything has changed
         self.create_unshared(name)
         use = source.special_use
         if name == source.name and use and all(b.special_use != use for b in self.here.values()):
             self.now.use(name, use)
         if name == source.name:
             self.annotations(name)
-            self.rights(name)
+            self.rights(name, guests)
         self.now.subscribe(name, True)
         self.here = self.now.mailboxes()
 
@@ -236,9 +240,8 @@ class Back:
                                                          quote(value)),
                             "%s: cannot restore the annotation %s" % (name or "account", entry))
 
-    def rights(self, name: str) -> None:
+    def rights(self, name: str, guests: dict[str, str]) -> None:
         """Restores the folder's ACL. It grants nothing until all denials are in place."""
-        guests = guests_of(self.then, name)
         for who in sorted(guests, key=lambda who: not who.startswith("-")):
             is_denial = who.startswith("-")
             if name_key(who.removeprefix("-")) == name_key(self.now.account) or not (

@@ -7,6 +7,7 @@ one likes.
 """
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import pwd
@@ -20,10 +21,12 @@ from itertools import takewhile
 from tidemark.admin import Json
 from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import lack_text, missing_lines, outdated_partitions
+from tidemark.backup.carrying import carry_into_data, warn_of_old_access
 from tidemark.backup.choose import newest_before
 from tidemark.backup.cold_audit import PackAudit, audit_packs
 from tidemark.backup.coverage import (SUBSTITUTE_SECONDS, covered_by, lacking_in, lost_after_run,
                                       substitutes_for)
+from tidemark.backup.later import Later
 from tidemark.backup.positions import may_have_been_cut_off
 from tidemark.backup.private_server import configured, die_with_parent, offline
 from tidemark.backup.saved import settings_in
@@ -351,17 +354,10 @@ def is_of_retired_site(program: str, work: str) -> bool:
     return False
 
 
-def warn_of_securing() -> None:
-    """Only the lost or deleted account knew whether it was secured after the backup."""
-    say("warning: passwords, forwarding, filters and shares are as in the backup. If an account "
-        "was secured after it, the intruder has access again, so repeat `%s secure NAME`"
-        % command_of("account"))
-
-
-def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool,
-                cluster: str) -> int:
-    parts, path = parts_at(vaults, moment, cluster), os.path.abspath(path)
-    if parts[0].run.missing and not incomplete and (gap := gap_in(parts)):
+def restore_all(vaults: Vaults, moment: float, options: argparse.Namespace) -> int:
+    parts, path = parts_at(vaults, moment, options.cluster or ""), os.path.abspath(options.to)
+    program = options.program
+    if parts[0].run.missing and not options.incomplete and (gap := gap_in(parts)):
         raise Trouble("%s. Add the directories of other nodes (--from DIR), choose an earlier "
                       "backup (--at), or restore without those accounts (--incomplete)" % gap)
     if len(parts) > 1:
@@ -372,6 +368,8 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
             merging = Merging(program, moment, work, progress)
             merging.all(parts)
         finish(program, work, parts)
+        carried = carry_into_data(Later(program, [] if options.old_access else vaults.shares()),
+                                  parts[0].run, max(merging.reached), work)
         missing, unreadable = read_back(program, work)
         is_retired = is_of_retired_site(program, work)
         owner, size = owner_of(), size_of(work)
@@ -384,7 +382,9 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         % (path, time_text(max(reached)),
            " (for some accounts, as of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
-    warn_of_securing()
+    if options.old_access:
+        warn_of_old_access()
+    carried.report()
     if is_retired:
         say("warning: this backup is of a retired site, so the server will refuse logins and defer "
             "mail. If no other site has taken over, run `%s resume --force` after the start"
@@ -400,5 +400,5 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         "time": max(reached), "data": path, "bytes": size,
         "nodes": sum(not part.is_substitute for part in parts), "problems": problems,
         "missing": missing, "missing_packs": packs.missing,
-        "packs_verified": packs.is_complete()}), REPORTED)
+        "packs_verified": packs.is_complete(), **carried.result()}), REPORTED)
     return 1 if problems else 0

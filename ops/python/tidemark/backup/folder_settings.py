@@ -62,6 +62,10 @@ def restore_folders(r: Recreation, account: SavedAccount) -> None:
 
 # ---- rights ----
 
+def letters_of(rights: int) -> str:
+    return "".join(letter for bit, letter in enumerate(RIGHTS) if rights >> bit & 1)
+
+
 def grantee(r: Recreation, owner: SavedAccount, folder: str, entry: Json) -> str | None:
     """Returns the current identifier for an entry of an ACL, or None if it has none."""
     identifier = str(entry["identifier"])
@@ -88,7 +92,7 @@ def grant(r: Recreation, owner: SavedAccount, rights: list[tuple[str, Json]]) ->
     with closing(r.server.account(owner.name)) as session:
         for folder, entry in sorted(rights, key=lambda one: str(one[1]["identifier"])[0] != "-"):
             who = grantee(r, owner, folder, entry)
-            letters = "".join(c for bit, c in enumerate(RIGHTS) if entry["rights"] >> bit & 1)
+            letters = letters_of(entry["rights"])
             what = "the rights of %s to the folder %s of %s" % (who, folder, owner.name)
             if who and entry.get("paused"):
                 r.omit(what, "securing had paused them")

@@ -16,7 +16,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Any
+from typing import IO, Any
 
 from tidemark.admin import AdminError
 from tidemark.backup import cold_stores
@@ -43,10 +43,10 @@ def configured(data: str) -> Iterator[str]:
         yield config.name
 
 
-def offline(program: str, data: str, *what: str) -> None:
+def offline(program: str, data: str, *what: str, stdin: IO[str] | None = None) -> None:
     """Let the server's program do something to a data directory, and end."""
     with configured(data) as config:
-        done = subprocess.run([program, "--config", config, *what], text=True,
+        done = subprocess.run([program, "--config", config, *what], text=True, stdin=stdin,
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
                               preexec_fn=die_with_parent)
     if done.returncode != 0:

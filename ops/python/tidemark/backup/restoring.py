@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import argparse
 import fnmatch
+import functools
 import os
 import time
 from collections.abc import Iterable
@@ -11,14 +12,16 @@ from contextlib import closing, suppress
 from tidemark.backup.account_settings import CLOSED, unfinished_origin
 from tidemark.backup.audit import audit_of, lack_text
 from tidemark.backup.back import MADE, Back, Known, known as known_in_box
+from tidemark.backup.carrying import Carried, carry_into_acl, carry_into_saved, warn_of_old_access
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.cold_faults import PackLosses, find_pack_losses
 from tidemark.backup.commands import guarded, tell
 from tidemark.backup.coverage import listed_as_lacking, lost_after_run, substitutes_for
 from tidemark.backup.deleted_mail import restore_deleted_mail
-from tidemark.backup.everything import restore_all, warn_of_securing
+from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, await_identity, identity_of, name_in_backup
+from tidemark.backup.later import Base, Later
 from tidemark.backup.outdated import Outdated
 from tidemark.backup.positions import Runs, partitions_behind
 from tidemark.backup.recreating import recreate
@@ -52,7 +55,12 @@ class Restoring:
         self.recreated: set[str] = set()  # by name_key()
         self.identities: dict[str, Identity] = {}  # of the renamed accounts
         self.not_restored: list[str] = []
+        self.carried = Carried()
         self.skipped: dict[str, tuple[int, Share]] = {}  # by account: an outdated run that has it
+
+    def later_for(self, lineages: set[str]) -> Later:
+        return Later(self.options.program, [] if self.options.old_access else self.vaults.shares(),
+                     self.here.admin, lineages)
 
     def folders(self, names: Iterable[str], at: int) -> list[str]:
         """Those that are asked for; a * stands for anything."""
@@ -96,13 +104,15 @@ class Restoring:
                         sum(map(len, folders.values())), "message was", "messages were")))
         return tell(self.results, {"healed": self.healed})
 
-    def account(self, then: Tidemark, now: Session, name: str, at: int,
+    def account(self, then: Tidemark, now: Session, name: str, base: Base,
                 identities: tuple[Identity, Identity]) -> Result:
         """If the backup's account was deleted, all its folders are needed."""
         is_successor = not identities[0].is_same(identities[1])
-        result = Result(name)
+        result, at = Result(name), int(base.time)
         progress = Progress(name + ": restoring messages", 0, number_text)
         back = Back(then, now, result, progress.add, identities=identities)
+        back.narrow = functools.partial(carry_into_acl, self.later_for({identities[0].lineage()}),
+                                        base, self.carried, (name, identities[0]))
         only_flags = self.options.flags and not self.options.into
         beside = "" if self.options.into or only_flags else MADE + time.strftime(
             "%Y-%m-%d %H.%M/", time.localtime(at))
@@ -135,12 +145,13 @@ class Restoring:
         names = []
         for saved in saved_settings(self.options.program, runs, self.moment, selection,
                                     self.outdated):
+            carry_into_saved(saved, self.carried, self.later_for)
             done = recreate(self.here, saved)
             self.recreated.update(name_key(account.name) for account in done.closed)
             self.not_restored += done.omissions
             names += done.names
-        if self.recreated:
-            warn_of_securing()
+        if self.recreated and self.options.old_access:
+            warn_of_old_access()
         return names
 
     def warn_if_earlier(self, then: Identity, now: Identity, name: str) -> None:
@@ -197,7 +208,8 @@ class Restoring:
                 self.warn_if_recreated(earlier, name)
                 then, now = there.account(called[name]), self.here.account(name)
                 try:
-                    self.results.append(self.account(then, now, name, reached, (earlier, current)))
+                    self.results.append(self.account(then, now, name, Base(run, reached, {}),
+                                                     (earlier, current)))
                 finally:
                     then.close()
                     now.close()
@@ -249,7 +261,9 @@ class Restoring:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"
                           % (wanted[0], time_text(runs[0][0]), self.near))
-        return tell(self.results, {"healed": self.healed, "not_restored": self.not_restored})
+        self.carried.report()
+        return tell(self.results, {"healed": self.healed, "not_restored": self.not_restored,
+                                   **self.carried.result()})
 
 
 def list_runs(vaults: Vaults, as_json: bool) -> int:
@@ -298,7 +312,6 @@ def run(options: Given) -> int:
     if options.at:
         say("searching the backups for the state at %s" % time_text(moment))
     if options.to:
-        return restore_all(Vaults(options.source), moment, options.to, options.program,
-                           options.incomplete, options.cluster or "")
+        return restore_all(Vaults(options.source), moment, options)
     restoring = Restoring(options, moment)
     return restoring.heal_only() if options.heal else restoring.run()

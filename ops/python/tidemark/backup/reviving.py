@@ -1,12 +1,15 @@
 """reviving.py: what an account had at a moment and has nowhere now comes back into its folder."""
 from __future__ import annotations
 
-from collections.abc import Iterator
+import functools
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from tidemark.backup.back import MADE, Back, Known, known
+from tidemark.backup.carrying import Carried, carry_into_acl
 from tidemark.backup.elsewhere import Elsewhere, is_in
 from tidemark.backup.identity import Identity, identity_of, is_name_reused, name_in_backup
+from tidemark.backup.later import Base, Later
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vanished import Last, Vanished, copied
@@ -27,12 +30,16 @@ ALL = "1:*"
 class Reviving:
     """`folders`: their names in lower case; none: all."""
     backup: tuple[Admin, float]  # the server and the time of the backup that account_at() has open
+    base: Base                   # likewise
     earlier: Identity            # of the account in it
 
-    def __init__(self, program: str, here: Here, account: str, folders: set[str]) -> None:
+    def __init__(self, program: str, here: Here, account: str, folders: set[str],
+                 shares: Callable[[], list[Share]]) -> None:
         self.program, self.here, self.account, self.folders = program, here, account, folders
         self.now = here.account(account)
         self.identity = identity_of(here.admin, account)
+        self.shares = shares
+        self.carried = Carried()
         self.has_skipped_earlier = False
         self.present = Present(self.now)
         self.elsewhere = Elsewhere(self.present)
@@ -47,6 +54,11 @@ class Reviving:
         self.drafts = "" if folders else next((  # a folder that is not looked at
             name for name, box in boxes.items()
             if box.special_use == "\\Drafts" and box.state.messages), "")
+
+    @functools.cached_property
+    def later(self) -> Later:
+        """It is made late, because a search may first make a new backup."""
+        return Later(self.program, self.shares(), self.here.admin, {self.identity.lineage()})
 
     def is_wanted(self, box: Target) -> bool:
         """Mail programs expunge old versions of drafts all the time."""
@@ -74,7 +86,7 @@ class Reviving:
                 yield None, reached
                 return
             try:
-                self.backup = there.admin, reached
+                self.backup, self.base = (there.admin, reached), Base(run, reached, {})
                 yield then if self.is_in_backup(there.admin, name) else None, reached
             finally:
                 then.close()
@@ -121,6 +133,8 @@ class Reviving:
         with Progress("restoring messages", len(some), number_text) as progress:
             back = Back(then, self.now, self.result, progress.add, self.may_grant,
                         (self.earlier, self.identity))
+            back.narrow = functools.partial(carry_into_acl, self.later, self.base, self.carried,
+                                            (self.account, self.earlier))
             into = self.names.get(box.number, box.name)
             kept = [m.emailid for m in some if m.emailid in self.kept]
             back.put_back(then.open(box.name), box.name,

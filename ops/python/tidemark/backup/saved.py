@@ -17,7 +17,7 @@ from tidemark.backup.identity import Identity
 from tidemark.backup.outdated import Outdated
 from tidemark.backup.positions import partitions_behind
 from tidemark.backup.private_server import configured, die_with_parent
-from tidemark.backup.unpack import Wanted, as_if_alone, unpacked
+from tidemark.backup.unpack import Wanted, as_if_alone, files_at, unpacked
 from tidemark.backup.vault import Share
 from tidemark.backup.words import size_text, time_text
 from tidemark.messages import Trouble
@@ -54,11 +54,17 @@ class SavedAccount:
         self.former_names: list[str] = row["former_names"]
         self.identity = Identity(row["created"], (partition, self.id), origin=row["origin"],
                                  secured=row["secured"])
+        self.partition = partition
+        self.take_settings(line)
+        self.settings: Json = line if selection.has(self.name) else {}
+
+    def take_settings(self, line: Json) -> None:
         self.addresses = words_of(line["annotations"].get(ADDRESSES, ""))
         self.rights: list[tuple[str, Json]] = [
             (name, entry) for name, folder in line["folders"].items() if folder["rights"]
             for entry in folder["rights"]["entries"]]
-        self.settings: Json = line if selection.has(self.name) else {}
+        self.folder_ids: dict[str, int] = {name: line["folders"][name]["id"]
+                                           for name, _ in self.rights}
 
 
 @dataclass
@@ -72,7 +78,11 @@ class Partition:
 class Saved:
     """The settings of one cluster."""
 
-    def __init__(self, partitions: list[Partition], selection: Selection) -> None:
+    def __init__(self, partitions: list[Partition], selection: Selection,
+                 source: Wanted | None = None) -> None:
+        self.run = source.run if source else None
+        self.time = files_at(source.share, source.run, source.moment)[1] if source else 0
+        self.versions = {number: p.position[0] for number, p in enumerate(partitions)}
         self.accounts = {a.key: a for p in partitions for a in p.accounts}
         self.rows = {key: row for p in partitions for key, row in p.rows.items()}
         self.domains = {name: row for name in sorted(selection.domains)
@@ -97,16 +107,21 @@ class Saved:
                 if key.startswith(prefix) and kind in row)
 
 
-def settings_in(program: str, data: str) -> Iterator[Json]:
-    """Yields the lines for a data directory on which no server runs."""
-    with configured(data) as config, tempfile.TemporaryFile("w+") as errors:
-        with subprocess.Popen([program, "--config", config, "--get-settings"], stderr=errors,
-                              stdout=subprocess.PIPE, preexec_fn=die_with_parent) as process:
+def json_lines(command: list[str]) -> Iterator[Json]:
+    with tempfile.TemporaryFile("w+") as errors:
+        with subprocess.Popen(command, stderr=errors, stdout=subprocess.PIPE,
+                              preexec_fn=die_with_parent) as process:
             assert process.stdout
             yield from (json.loads(line) for line in process.stdout if line.endswith(b"\n"))
         if process.returncode != 0:
             errors.seek(0)
             raise Trouble("cannot read the settings in the backup: " + errors.read().strip())
+
+
+def settings_in(program: str, data: str) -> Iterator[Json]:
+    """Yields the lines for a data directory on which no server runs."""
+    with configured(data) as config:
+        yield from json_lines([program, "--config", config, "--get-settings"])
 
 
 def read_partitions(program: str, wanted: Wanted, selection: Selection) -> list[Partition]:
@@ -158,7 +173,7 @@ def saved_settings(program: str, runs: list[tuple[int, Share]], moment: float,
                       for same in zip(*copies)]
             if any(not is_usable(p) and wanted_in(p) for p in chosen):
                 continue
-            saved = Saved(chosen, left)
+            saved = Saved(chosen, left, source)
             if saved.selected or saved.domains:
                 found.append(saved)
             seen.update(a.name for a in saved.accounts.values())

@@ -126,7 +126,8 @@ def restore_command(options: argparse.Namespace, account: str, folder: str, at: 
 def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: str,
              since: float) -> Undeleting:
     try:
-        reviving = Reviving(options.program, here, name, {f.lower() for f in options.folder})
+        reviving = Reviving(options.program, here, name, {f.lower() for f in options.folder},
+                            backups.there)
     except AdminError as e:
         if e.status != 404:
             raise
@@ -144,6 +145,7 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
             say("%s: to search further, %s" % (name, advice))
         else:
             reviving.result.problems.append("to search further, " + advice)
+    reviving.carried.report()
     tell_places(name, found.places, lambda *what: restore_command(options, name, *what))
     return found
 

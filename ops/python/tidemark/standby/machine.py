@@ -24,6 +24,7 @@ from tidemark.node.node import Node, Said
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
 from tidemark.output import REPORTED, confirm_deletion, print_result
 from tidemark.standby.report import moment, unreadable_lines
+from tidemark.valid_access import report_valid_access_of
 
 ADDRESS_FILE = "standby-advertise"
 
@@ -135,6 +136,8 @@ def take_over(node: Node, given: Given, action: str) -> None:
             "only at the old site, which must stay fenced; see %s" % (
                 moment(result["synced_ms"]), node.machine.page("docs/standby.md")))
     node.start()
+    if not result["lossless"]:
+        report_valid_access_of(node.admin)
     if address:
         os.umask(0o022)
         begin_cluster(node, Said("init", advertise=address))

@@ -40,6 +40,9 @@ COMMAND = Command(
            Option("--flags", "", """Reset the flags (including read or unread) of the messages
                   in the original folders to their backed-up state. Without --into, nothing
                   else is changed."""),
+           Option("--old-access", "", """Restore passwords, tokens, roles, blocks and shares
+                  exactly as they were, instead of keeping later revocations. Use it if an
+                  intruder made the later changes.""", yields=True),
            Option("--to", "DATA", "Restore the whole server into this new data directory."),
            Option("--cluster", "ID", """With --to: use only the backups of this cluster or
                   standalone server. Without --cluster or --at, the command lists the
@@ -58,7 +61,9 @@ COMMAND = Command(
           {"accounts":N,"folders":..,"added":..,"changed":..,"bytes":..,
           "problems":[ACCOUNT,..],"healed":..,"not_restored":[TEXT,..]}, or with --to
           {"time":..,"data":..,"bytes":..,"nodes":N, "problems":[TEXT,..],"missing":[..]},
-          where "missing" is as for ops/backup. With --list and --json, the output is
+          where "missing" is as for ops/backup. Both also have "revocations":[TEXT,..],
+          "returned_accounts":[NAME,..] and "revocations_until":TIME or null. With --list and
+          --json, the output is
           {"backups":[{"time":..,"source":..,"complete":BOOLEAN},..]}, where "source" is the
           subdirectory of the node, and "complete" is null if that is unknown.""",
           forms=(
@@ -66,6 +71,6 @@ COMMAND = Command(
               "ACCOUNT... [--folder NAME]... [--at TIME] [--into] [--flags] [option]...",
               "--domain NAME... --into [--at TIME] [option]...",
               "ACCOUNT... --heal [--folder NAME]... [--at TIME] [option]...",
-              "--to DATA [--at TIME] [--cluster ID] [--from DIR]... [--incomplete]")),),
+              "--to DATA [--at TIME] [--cluster ID] [--from DIR]... [option]...")),),
     usage_exit=2,
     empty="specify the accounts to restore, --to or --list", abbreviations=True)
