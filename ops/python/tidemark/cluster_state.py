@@ -17,7 +17,7 @@ from typing import Any, Optional
 
 from tidemark import placement, probes
 from tidemark.health_advice import Commands
-from tidemark.messages import counted
+from tidemark.messages import counted, some
 from tidemark.node_reports import Json, ask, ask_all
 
 Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, and why
@@ -501,9 +501,8 @@ def lines(reasons: Iterator[Reason] | list[Reason]) -> list[str]:
         if not ids:
             text.append(kind)
             continue
-        some = ", ".join(map(str, ids[:IDS_MAX])) + (", ..." if len(ids) > IDS_MAX else "")
-        text.append("%d partition%s (%s) %s: %s" % (len(ids), "s" * (len(ids) > 1), some,
-                                                    KINDS.get(kind, kind), why))
+        text.append("%s (%s) %s: %s" % (counted(len(ids), "partition", "partitions"),
+                                        some(ids, IDS_MAX), KINDS.get(kind, kind), why))
     return text[:WHY_MAX] + (["..."] if len(text) > WHY_MAX else [])
 
 

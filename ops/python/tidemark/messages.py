@@ -8,6 +8,7 @@ import json
 import os
 import re
 import sys
+from collections.abc import Sequence
 from contextlib import nullcontext, redirect_stderr
 from typing import Any, Callable, ContextManager, NoReturn
 
@@ -60,6 +61,11 @@ def say(text: str, priority: str = "") -> None:
 
 def counted(count: int, one: str, many: str) -> str:
     return "%d %s" % (count, one if count == 1 else many)
+
+
+def some(items: Sequence[object], most: int = 10) -> str:
+    """Lists the first items, and shows whether there are more."""
+    return ", ".join([*map(str, items[:most]), *["..."] * (len(items) > most)])
 
 
 def print_json(said: dict[str, Any]) -> None:

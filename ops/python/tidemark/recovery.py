@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator
 from typing import Optional
 
 from tidemark.cluster_state import Cluster
-from tidemark.messages import Trouble, me, say
+from tidemark.messages import Trouble, me, say, some
 from tidemark.node_reports import Json, known_to
 
 STEP = 1000  # no configuration changes that often without a node that reports
@@ -283,10 +283,6 @@ def reported(admin: str, files: list[str]) -> Json:
         for node in known:
             node["report"] = report
     return {"nodes": nodes}
-
-
-def some(ids: list[int]) -> str:
-    return ", ".join(map(str, ids[:10])) + (", ..." if len(ids) > 10 else "")
 
 
 def uncertain(choices: list[Choice], reports: Reports, alone: bool) -> Optional[str]:

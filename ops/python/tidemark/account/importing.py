@@ -17,11 +17,10 @@ from tidemark.account.user_list import Access, Line, read_users
 from tidemark.account_names import name_key
 from tidemark.admin import Admin, NoAnswer, Refused, path_part
 from tidemark.list_rules import import_summary, rules_of
-from tidemark.messages import Usage, counted, say
+from tidemark.messages import Usage, counted, say, some
 from tidemark.output import print_result
 
 AT_ONCE = 8
-NAMES_TOLD = 10
 EVERYBODY = Access(None, [])
 
 
@@ -69,10 +68,6 @@ def preview(line: Line, exists: bool, update: bool) -> str:
     done = "changed" if exists else "added"
     say("line %d, %s: would be %s: %s" % (line.number, line.name, done, ", ".join(facts)))
     return done
-
-
-def some(people: list[str]) -> str:
-    return ", ".join(people[:NAMES_TOLD]) + (", .." if len(people) > NAMES_TOLD else "")
 
 
 def closed_accounts(admin: Admin) -> set[str]:
