@@ -93,7 +93,9 @@ def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
 def test_an_intact_copy_outlives_damage_on_the_server(site, pattern):
     site.ops("backup")
     flip(largest(site, pattern), silently=False)
-    assert site.ops("backup", "--keep", "0.000001")[1]["removed"] == 1
+    text, result = site.ops("backup", "--keep", "0.000001")
+    assert result["removed"] == 1
+    assert ("the previous backup supplied" in text) == (pattern != BULK)  # It is not read again.
     assert site.ops("backup", "--check")[1]["problems"] == 0
     assert restored_mail(site) == site.expected
 

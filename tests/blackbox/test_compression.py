@@ -414,13 +414,14 @@ def test_a_backup_takes_lost_chunks_from_the_previous_one_but_no_erased_ones():
                 await_compression(node.admin)
                 if some == mails[:2]:
                     first = files(node.data, "bulk/*.zst")
-        site.ops("backup")
+        assert "previous backup" not in site.ops("backup")[0]
         for path in files(node.data, "bulk/*.zst"):
             if path in first:
                 os.remove(path)
             else:
                 os.truncate(path, os.path.getsize(path) // 2)
-        site.ops("backup")
+        assert "previous backup supplied what is damaged or missing on the server: bulk/" in \
+            site.ops("backup")[0]
         node.admin.delete("leaver")
         erasure.erase(node, "leaver")
         site.ops("backup")

@@ -18,7 +18,7 @@ from tidemark.backup.words import counted, retention_of, size_text, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin
 from tidemark.migrate.usage import Usage
-from tidemark.messages import Trouble, command_of, complain, say
+from tidemark.messages import Trouble, command_of, complain, say, some
 from tidemark.output import REPORTED, print_result
 from tidemark.progress import Progress
 from tidemark.terminal import clean
@@ -53,6 +53,9 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
     if t.trouble:
         say("warning: no old backups are deleted, because the server reports a problem: %s"
             % t.trouble)
+    if t.replaced:
+        say("warning: the previous backup supplied what is damaged or missing on the server: %s; "
+            "run `%s --now`" % (some(t.replaced), command_of("scrub")))
     if t.near:
         say("warning: the backup directory %s is on the same disk as the mail; keep a copy "
             "elsewhere in case this disk fails" % vault.path)

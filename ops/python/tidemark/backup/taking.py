@@ -43,6 +43,7 @@ class Taking:
         self.old = newest.files if newest is not None else {}
         self.unverified: dict[str, int] = {}  # by name, the offset up to which it is verified
         self.damaged: list[str] = []          # the names of which there is no intact copy
+        self.replaced: list[str] = []         # those that come from the previous backup instead
         self.has_rejects = False              # some of the copies are not part of the run
         self.findings = checksums.Findings()  # of the files that the run finally has
         self.doubted = (checksums.overlap_of(self.old)
@@ -158,16 +159,20 @@ class Taking:
 
     def replace_damaged(self, listed: list[File], files: dict[str, Content]) -> None:
         """Verifies the new data, and replaces each damaged file for which an intact copy exists."""
-        verdicts = self.verify(files)
+        verdicts, first = self.verify(files), dict(files)
         others = {file.name: other for file in listed
                   if verdicts.get(file.name) == checksums.DAMAGED
                   and (other := self.other_copy(file, files[file.name])) is not None}
         if others:
             verdicts = self.replace_if_intact(files, others)
+        reused = {name for name in others if files[name] is not first[name]
+                  and first[name].file != self.old[name].file}
         others = {name: other for name in self.findings.gaps
                   if (other := self.patched(name, files.get(name))) is not None}
         if others:
             verdicts = self.replace_if_intact(files, others)
+        reused |= {name for name in others if files.get(name) is others[name]}
+        self.replaced = sorted(reused)
         for name in verdicts:
             self.share.distrust(files[name])  # so the next run copies and verifies it again
         self.damaged = sorted([name for name in verdicts if verdicts[name] == checksums.DAMAGED]
@@ -235,6 +240,7 @@ class Taken:
     near: bool    # on the disk where the mail is
     trouble: str  # of the server, or nothing
     audit: Audit
+    replaced: list[str]  # as in Taking
 
 
 def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Taken:
@@ -262,7 +268,8 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
                 share.sweep()  # deletes the copies that were damaged
         copy.taken(share.name_of(run.time), share.times()[0], audit.is_complete())
         near = os.stat(share.path).st_dev == os.stat(copy.path).st_dev
-    return Taken(run, share, int(taking.progress.done), expiry, near, copy.state.trouble, audit)
+    return Taken(run, share, int(taking.progress.done), expiry, near, copy.state.trouble, audit,
+                 taking.replaced)
 
 
 def take(vault: Vault, admin: Admin, keep: float,
