@@ -24,6 +24,7 @@ FAMILIES = {
     "standby": ["pause-standby", "cut-standby"],
     "add": ["add-node"],
     "remove": ["remove-node"],
+    "weight": ["weigh"],
     "restart": ["kill-all", "restart-all", "kill-standby"],
 }
 VETERAN = 1  # After the family "restart", this node keeps running, so that its growth shows.
@@ -86,6 +87,20 @@ class SoakFaults(faults.Faults):
         self.say("drain and remove node %d" % node)
         self.drain_and_remove(node)
         shutil.rmtree(self.cluster.data(node))
+
+    def weigh(self):
+        """Replicas leave a node and return, if the cluster has more nodes than copies."""
+        def is_as_planned(status):
+            nodes = status.get("placement", {}).get("nodes", [])
+            return any(n["id"] == node and n["weight"] == weight for n in nodes) and \
+                not any(n["arriving"] or n["leaving"] for n in nodes)
+        node = self.rng.choice(self.cluster.ids())
+        admin, size = self.cluster.admin(node), shutil.disk_usage(self.cluster.data(node)).total
+        self.say("give node %d a third of its weight, and cancel that" % node)
+        admin.checked("POST", "/cluster/balance", {"by": "size"})  # An upgraded one counts.
+        for wish, weight in (size // 3, size // 3), (None, size):
+            admin.checked("POST", "/cluster/weights/%d" % node, {"bytes": wish})
+            self.cluster.wait_until(is_as_planned, WHOLE_LIMIT, "balanced")
 
     # ---- one link
 

@@ -33,7 +33,7 @@ JUSTIFIED = {
     "cannot write a cold heartbeat": STORE + NODE_ABSENT,  # Its partition is unavailable.
     "cold round failed": STORE + NODE_ABSENT,
     "check the lifecycle rules of the object store": STORE,  # They cannot be read.
-    "packing is paused": STORE + NODE_ABSENT + ["add-node", "remove-node"],
+    "packing is paused": STORE + NODE_ABSENT + ["add-node", "remove-node", "weigh"],
     "cannot follow the main site": NODE_ABSENT + ["cut-standby", "pause-standby"],
     "retained-log is exceeded; the standby": NODE_ABSENT + ["cut-standby", "pause-standby"],
     "retained-log is exceeded; an absent node": NODE_ABSENT,
