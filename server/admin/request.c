@@ -109,6 +109,15 @@ const char *request_parameter(const struct request *r, const char *name)
 	return find_value(r->query, name, false);
 }
 
+unsigned request_parameter_count(const struct request *r)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < r->query->len; i += 2)
+		count += *(const char *)r->query->pdata[i] != '\0';
+	return count;
+}
+
 void request_peer(const struct request *r, char ret[static REQUEST_ADDRESS_BYTES])
 {
 	memcpy(ret, r->peer, sizeof(r->peer));

@@ -95,6 +95,8 @@ bool request_is_get(const char *method); /* or HEAD */
 const char *request_header(const struct request *r, const char *name);
 const char *request_last_header(const struct request *r, const char *name);
 const char *request_parameter(const struct request *r, const char *name);
+/* Also counts repeated parameters, and those without a value. */
+unsigned request_parameter_count(const struct request *r);
 /* Writes the IP address of the connection's peer, which is empty for a Unix socket. */
 void request_peer(const struct request *r, char ret[static REQUEST_ADDRESS_BYTES]);
 

@@ -197,6 +197,7 @@ def test_the_operator_sets_a_node_aside(make_cluster, tmp_path):
     s = cluster.wait_until(is_learner(1), what="a learner")
     assert s["healthy"] and "node 1 is set aside by the operator" in screen(cluster)
     assert not any(n["arriving"] for n in cluster.admin(2).checked("GET", "/cluster/plan")["nodes"])
+    assert cluster.admin(2).checked("GET", "/cluster/health")["nodes"][0]["holds"] == 3
     for words, why in ((["set-aside", "--node", 2], "node 1 is set aside"),
                        (["set-aside", "--undo"], "node 1 is set aside"),
                        (["set-aside", "--node", 9], "there is no node 9"),

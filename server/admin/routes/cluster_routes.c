@@ -164,9 +164,9 @@ void cluster_get_plan(struct account_routes *a, struct request *r)
 	json_t *plan = NULL;
 
 	(void)a;
-	if ((drain != NULL && change.drained == 0) || (change.by != NULL && !is_basis(change.by))) {
+	if (request_parameter_count(r) != (unsigned)(change.drained != 0) + is_basis(change.by)) {
 		request_error(r, HTTP_BAD_REQUEST,
-			      "`drain` must be the id of a node, and `by` size or count");
+			      "the only parameters are drain=NODE and by=size|count, once each");
 		return;
 	}
 	int rc = o->cluster_plan == NULL ? ERR_UNSUPPORTED

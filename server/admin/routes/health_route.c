@@ -52,9 +52,12 @@ static json_t *node_json(const struct health *h, const json_t *node)
 
 	json_array_foreach (h->partitions, i, partition) {
 		bool is_leader = admin_json_number(partition, "leader") == id;
+		bool is_aside = admin_json_number(partition, "learner") == id &&
+				health_joining_learner(h, partition) == 0;
 
 		leads += is_leader;
-		holds += is_leader || health_lists(json_object_get(partition, "followers"), id);
+		holds += is_leader || is_aside ||
+			 health_lists(json_object_get(partition, "followers"), id);
 	}
 	return json_pack(
 		"{s:I, s:s, s:s, s:s, s:I, s:I, s:o, s:o, s:O?, s:O?, s:O?, s:O?}", "id", id,
