@@ -104,6 +104,15 @@ static bool is_scarce(void *data, node_id node)
 	return heartbeat_peer_is_scarce(peers_heartbeat(n->peers), node);
 }
 
+static bool is_full(void *data, node_id node)
+{
+	const struct node *n = ((struct node_placer *)data)->node;
+
+	if (node.v == n->db->identity.node)
+		return db_is_short(n->db);
+	return heartbeat_peer_is_full(peers_heartbeat(n->peers), node);
+}
+
 /* Partition 0 belongs to loop 0 on every node. */
 static void send_report(void *data, node_id to, const struct disk_report *r)
 {
@@ -140,6 +149,7 @@ static void take_own_report(struct node_placer *p)
 	if (r == NULL)
 		return;
 	atomic_store(&p->node->was_short_of_space, r->was_short);
+	atomic_store(&p->node->others_receive_copies, placer_has_other_learners(p->placer));
 	placer_on_disk(p->placer, (node_id){ p->node->db->identity.node }, &r);
 }
 
@@ -184,6 +194,7 @@ void node_placer_open(struct node *n)
 		.leader_penalty = leader_penalty,
 		.is_aside = is_aside,
 		.is_scarce = is_scarce,
+		.is_full = is_full,
 		.send_report = send_report,
 		.send = send_order,
 		.data = p,

@@ -6,9 +6,11 @@
  * A node that was left out because its disk is full does not hear what is deleted, and would stay
  * full. So it does not wait as long if all members have plenty of room, and are enough for changes:
  * then it is taken on again, and gets what is left. If that is too much for its disk, this happens
- * once in PARTITION_UNWANTED_SECONDS.
+ * once in PARTITION_UNWANTED_SECONDS. But while replicas are being copied to other nodes, a
+ * substitute may be among them or be next, so the copy stays until that is in sync.
  *
  * Nor does a node that is or was short of space (G15) wait as long, once all copies are elsewhere.
+ * A nearly full one then hardly waits at all.
  *
  * Such a copy does not hear of deleted accounts either, so an erasure shortens the wait as well.
  *
@@ -23,6 +25,8 @@
 #include "storage/base/limits.h"
 #include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
+
+enum { PARTITION_REPLACED_SECONDS = 5 };
 
 /* One that is not heard may be gone, and then this copy is needed. */
 static bool has_room(const struct node *n, node_id member)
@@ -46,6 +50,7 @@ static bool members_have_room(const struct partition *p)
 static bool is_in_the_way(const struct partition *p, uint64_t now_ms)
 {
 	return room_is_scarce(p->owner->node->db->room) && members_have_room(p) &&
+	       !atomic_load(&p->owner->node->others_receive_copies) &&
 	       (p->made_room_ms == 0 ||
 		now_ms >= p->made_room_ms + PARTITION_UNWANTED_SECONDS * UINT64_C(1000));
 }
@@ -60,6 +65,11 @@ static unsigned count_copies(const struct partition *p)
 	return 1 + c->follower_count + counts_learner;
 }
 
+static bool is_replaced(const struct partition *p)
+{
+	return count_copies(p) >= p->owner->node->options.cluster->copies;
+}
+
 static bool is_unwanted(const struct partition *p, bool in_the_way)
 {
 	const struct replica *r = &p->replica;
@@ -67,21 +77,23 @@ static bool is_unwanted(const struct partition *p, bool in_the_way)
 
 	return r->state == REPLICA_FOLLOWING && r->log.last.v > 0 && !p->stopped &&
 	       !configuration_has_member(c, r->self) && c->learner.v != r->self.v &&
-	       (in_the_way || count_copies(p) >= p->owner->node->options.cluster->copies);
+	       (in_the_way || is_replaced(p));
 }
 
-static uint64_t patience_ms(const struct partition *p)
+/* The urgent ones take turns, because deleting some may free enough. */
+static uint64_t patience_ms(const struct partition *p, bool in_the_way)
 {
-	uint32_t seconds = p->owner->node->options.unwanted_seconds;
+	const struct node *n = p->owner->node;
+	uint32_t usual = n->options.unwanted_seconds != 0 ? n->options.unwanted_seconds
+							  : PARTITION_UNWANTED_SECONDS;
+	uint32_t seconds = usual;
 
-	return (seconds != 0 ? seconds : PARTITION_UNWANTED_SECONDS) * (uint64_t)1000;
-}
-
-/* Not all at once: after some there may be room. */
-static uint64_t short_patience_ms(const struct partition *p)
-{
-	return (PARTITION_IN_THE_WAY_SECONDS + p->id.v % PARTITION_IN_THE_WAY_SECONDS) *
-	       UINT64_C(1000);
+	if (room_is_scarce(n->db->room) && is_replaced(p))
+		seconds = PARTITION_REPLACED_SECONDS;
+	else if (in_the_way || atomic_load(&n->was_short_of_space) ||
+		 eraser_awaits_replica(n->eraser, p->id))
+		seconds = PARTITION_IN_THE_WAY_SECONDS + p->id.v % PARTITION_IN_THE_WAY_SECONDS;
+	return MIN(seconds, usual) * UINT64_C(1000);
 }
 
 void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
@@ -94,10 +106,7 @@ void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
 	}
 	if (p->unwanted_ms == 0)
 		p->unwanted_ms = now_ms;
-	bool is_urgent = in_the_way || atomic_load(&p->owner->node->was_short_of_space) ||
-			 eraser_awaits_replica(p->owner->node->eraser, p->id);
-
-	if (now_ms < p->unwanted_ms + (is_urgent ? short_patience_ms(p) : patience_ms(p)))
+	if (now_ms < p->unwanted_ms + patience_ms(p, in_the_way))
 		return;
 	if (!repair_link_may_drop(p->owner->node->repair, p->id, p->replica.config.leader))
 		return;

@@ -118,13 +118,21 @@ static void follow_order(struct partition *p, struct place_order *o)
 	take_step(p, place_next(c, o));
 }
 
-/* If it is room that is missing, only who has more than a little brings it. */
+/* G7. Full disks do not count: only the placer knows where a replica fits (R15), while leaders that
+ * chose for themselves would all fill the same disk. */
+static bool needs_rescue(const struct replica *r)
+{
+	return replica_lacks_members(r) &&
+	       !(replica_has_enough(r) && (r->crowded || r->full_ms != 0));
+}
+
+/* A nearly full node is no substitute for a member whose disk hangs. */
 static bool is_usable(const void *data, node_id node)
 {
 	const struct partition *p = data;
-	bool for_room = p->replica.cramped && replica_has_enough(&p->replica);
+	bool is_substitute = p->replica.cramped && replica_has_enough(&p->replica);
 
-	return !wants_to_leave(p, node) && !(for_room && is_scarce(p, node));
+	return !wants_to_leave(p, node) && !(is_substitute && is_scarce(p, node));
 }
 
 static bool is_deaf(const void *data, node_id node)
@@ -154,7 +162,7 @@ void place_take(struct partition *p, const struct transport_message *m)
 		return;
 	if (c->leader.v != p->replica.self.v || p->lead.leaving_ms != 0)
 		return;
-	if (replica_lacks_members(&p->replica))
+	if (needs_rescue(&p->replica))
 		rescue(p, &o);
 	else if (clock_boot_ms() >= p->lead.rescued_ms + PLACE_RESCUED_MILLISECONDS)
 		follow_order(p, &o);
@@ -162,8 +170,8 @@ void place_take(struct partition *p, const struct transport_message *m)
 
 void place_recall(struct partition *p)
 {
-	if (!replica_lacks_members(&p->replica) ||
-	    partition_config(p)->leader.v != p->replica.self.v || p->lead.leaving_ms != 0)
+	if (!needs_rescue(&p->replica) || partition_config(p)->leader.v != p->replica.self.v ||
+	    p->lead.leaving_ms != 0)
 		return;
 	p->lead.rescued_ms = clock_boot_ms();
 	rescue(p, NULL);

@@ -175,9 +175,10 @@ struct node {
 	_Atomic uint64_t standby_warned_ms;          /* that the log's budget has failed it */
 	_Atomic uint64_t replica_warned_ms;          /* the same for an absent replica */
 	_Atomic bool disk_failure_told;
-	_Atomic bool was_short_of_space; /* G15: it is, or was lately */
-	_Atomic bool is_setting_aside;   /* R22: a partition is being copied */
-	_Atomic bool is_closing;         /* that copy is to be given up */
+	_Atomic bool was_short_of_space;    /* G15: it is, or was lately */
+	_Atomic bool others_receive_copies; /* G8: placer_has_other_learners() */
+	_Atomic bool is_setting_aside;      /* R22: a partition is being copied */
+	_Atomic bool is_closing;            /* that copy is to be given up */
 	struct {
 		_Atomic unsigned round; /* of asking the loops */
 		_Atomic unsigned told;  /* of them, in this round */

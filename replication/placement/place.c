@@ -295,7 +295,7 @@ static bool is_short_of_space(const struct place *a, uint32_t spot)
 {
 	const struct place_node *n = a->spots[spot].node;
 
-	return n->is_scarce || (n->disk != NULL && disk_report_is_short(n->disk));
+	return n->is_scarce || n->is_short;
 }
 
 /* Is x better dropped than y? */
@@ -371,11 +371,19 @@ static bool has_scarce_leader(const struct place *a, unsigned p)
 	return leader != NOBODY && a->spots[leader].node->is_scarce;
 }
 
+/* G15: a replica that can wait does not go to such a node, which would soon give it away. */
+static bool was_short(const struct place *a, uint32_t spot)
+{
+	const struct disk_report *disk = a->spots[spot].node->disk;
+
+	return disk != NULL && disk->was_short;
+}
+
 static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum choice choice)
 {
 	const struct place_node *n = a->spots[spot].node;
 	bool is_holder = hold_of(a, p, spot) != HOLDS_NOTHING;
-	bool may_wait = n->disk != NULL && n->disk->was_short && !is_holder && !lacks_copy(a, p);
+	bool may_wait = was_short(a, spot) && !is_holder && !lacks_copy(a, p);
 
 	if (place_sits_at(a, p, spot))
 		return false;
@@ -386,7 +394,8 @@ static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum cho
 	case CHOICE_OTHER_ZONE: return has_space_for(a, p, spot);
 	case CHOICE_OTHER_ZONE_TIGHT: return place_fits(a, p, spot, MARGIN_SHORT);
 	case CHOICE_ALL_SCARCE:
-		return has_scarce_leader(a, p) && (n->disk == NULL || place_has_copy(a, p, spot));
+		return has_scarce_leader(a, p) &&
+		       (n->disk == NULL || place_has_current_copy(a, p, spot));
 	case CHOICES: break;
 	}
 	return false;
@@ -451,7 +460,7 @@ static uint64_t shed_one(struct place *a, uint32_t from, uint64_t least_bytes)
 	for (unsigned i = 0; i < a->spot_count; i++) {
 		uint32_t to = a->loads.order[i];
 
-		if (!place_takes_bytes(a, to, a->smallest_bytes, MARGIN_NEEDED))
+		if (was_short(a, to) || !place_takes_bytes(a, to, a->smallest_bytes, MARGIN_NEEDED))
 			continue;
 		for (uint32_t s = a->spots[from].seats; s != NOBODY; s = a->seats[s].next) {
 			unsigned p = s / PLACE_COPIES_MAX;
@@ -625,16 +634,16 @@ static void plan_replicas(struct place *a, const struct place_wanted *before)
 		;
 }
 
-/* G5: takes the seats of nearly full nodes out of the choice of leaders, if others remain. */
-static void withhold_scarce(struct place *a, unsigned p, struct place_wanted *withheld)
+/* G5: takes the seats of full nodes out of the choice of leaders, if others remain. */
+static void withhold_full(struct place *a, unsigned p, struct place_wanted *withheld)
 {
 	const struct place_seat *s = place_seats(a, p);
 	bool has_other = false;
 
 	for (unsigned i = 0; i < PLACE_COPIES_MAX; i++)
-		has_other |= s[i].spot != NOBODY && !a->spots[s[i].spot].node->is_scarce;
+		has_other |= s[i].spot != NOBODY && !a->spots[s[i].spot].node->was_full;
 	for (unsigned i = 0; has_other && i < PLACE_COPIES_MAX; i++)
-		if (s[i].spot != NOBODY && a->spots[s[i].spot].node->is_scarce) {
+		if (s[i].spot != NOBODY && a->spots[s[i].spot].node->was_full) {
 			place_wanted_add(withheld, a->spots[s[i].spot].id);
 			leave(a, p * PLACE_COPIES_MAX + i);
 		}
@@ -680,7 +689,7 @@ void place_make(struct place *a, struct place_wanted *plan)
 
 	plan_replicas(a, plan);
 	for (unsigned p = 0; p < partitions; p++)
-		withhold_scarce(a, p, &withheld[p]);
+		withhold_full(a, p, &withheld[p]);
 	place_leaders(a, plan);
 	for (unsigned p = 0; p < partitions; p++) {
 		for (unsigned i = 0; i < withheld[p].count; i++)

@@ -22,6 +22,8 @@ struct place_node {
 	enum node_state state;
 	bool gone;                      /* silent long enough to need a substitute */
 	bool is_scarce;                 /* its disk is nearly full (room.h) */
+	bool is_short;                  /* its reports have shown that for a while (G15) */
+	bool was_full;                  /* lately, so it leads last (G5) */
 	bool is_unmeasured;             /* its first report is still expected, so G4 adds nothing */
 	bool is_aside;                  /* R24; only a forecast needs it */
 	uint64_t weight;                /* G4; 0: the average of the others */

@@ -79,8 +79,9 @@ static uint32_t largest_spot(const struct place *a)
 }
 
 /* All disks are known. */
-static void find_worst_loss(const struct place *a, struct place_forecast *f)
+static struct place_capacity find_worst_loss(const struct place *a)
 {
+	struct place_capacity worst = { 0 };
 	struct place_node *nodes = mem_zalloc(a->spot_count, sizeof(*nodes));
 	struct place_input in = *a->in;
 	uint32_t largest = largest_spot(a);
@@ -100,12 +101,34 @@ static void find_worst_loss(const struct place *a, struct place_forecast *f)
 
 		place_close(&without);
 		nodes[i].state = NODE_MEMBER;
-		if (c.limit.v != 0 && (f->lost.v == 0 || c.bytes < f->after_loss.bytes)) {
-			f->after_loss = c;
-			f->lost = nodes[i].id;
+		if (c.limit.v != 0 && (worst.lost.v == 0 || c.bytes < worst.bytes)) {
+			worst = c;
+			worst.lost = nodes[i].id;
 		}
 	}
 	free(nodes);
+	return worst;
+}
+
+static struct place_capacities find_capacities(const struct place *a)
+{
+	struct place_capacities c = { .now = place_capacity_of(a, a->all_bytes) };
+
+	if (c.now.limit.v != 0)
+		c.after_loss = find_worst_loss(a);
+	return c;
+}
+
+struct place_capacities place_forecast_capacity(const struct place_input *in)
+{
+	struct place a;
+
+	place_open(&a, in);
+	place_measure(&a);
+	struct place_capacities c = find_capacities(&a);
+
+	place_close(&a);
+	return c;
 }
 
 struct place_forecast *place_forecast(const struct place_input *in, struct place_wanted *plan)
@@ -126,9 +149,7 @@ struct place_forecast *place_forecast(const struct place_input *in, struct place
 				 n->planned + 1 < n->share + (f->unplaced > 0) &&
 				 !place_takes_bytes(&a, spot, 2 * a.mean_bytes, MARGIN_BALANCE);
 	}
-	f->capacity = place_capacity_of(&a, a.all_bytes);
-	if (f->capacity.limit.v != 0)
-		find_worst_loss(&a, f);
+	f->capacity = find_capacities(&a);
 	place_close(&a);
 	return f;
 }

@@ -80,7 +80,6 @@ void place_wanted_add(struct place_wanted *w, node_id node);
 void place_measure(struct place *a);
 /* Charges the spot for a seat (1), or takes that back (-1). */
 void place_charge(struct place *a, unsigned p, uint32_t spot, int sign);
-bool place_has_copy(const struct place *a, unsigned p, uint32_t spot);
 /* Returns true if the spot has a copy that lacks next to nothing. */
 bool place_has_current_copy(const struct place *a, unsigned p, uint32_t spot);
 /* Returns true if the margin remains free with a further seat. */

@@ -123,7 +123,7 @@ static node_id limiting_node(const struct place *a, const double *spaces, const 
 
 struct place_capacity place_capacity_of(const struct place *a, uint64_t stored_bytes)
 {
-	struct place_capacity c = { 0 };
+	struct place_capacity c = { .copies = a->copies };
 
 	for (unsigned i = 0; i < a->spot_count; i++)
 		if (a->spots[i].node->disk == NULL)

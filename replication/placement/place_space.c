@@ -22,11 +22,6 @@ static const struct disk_copy *copy_at(const struct place *a, unsigned p, uint32
 	return disk == NULL ? NULL : disk_report_find(disk, (partition_id){ (uint16_t)p });
 }
 
-bool place_has_copy(const struct place *a, unsigned p, uint32_t spot)
-{
-	return copy_at(a, p, spot) != NULL;
-}
-
 /* Returns what the spot lacks of the partition. */
 static struct place_size cost_of(const struct place *a, unsigned p, uint32_t spot)
 {
@@ -182,7 +177,7 @@ uint64_t place_excess_bytes(const struct place *a, uint32_t spot)
 {
 	const struct disk_report *disk = disk_of(a, spot);
 
-	if (disk == NULL || !disk_report_is_short(disk))
+	if (disk == NULL || !a->spots[spot].node->is_short)
 		return 0;
 	uint64_t wanted = disk_margin_bytes(disk, MARGIN_NEEDED) + a->spots[spot].charged.bytes;
 	uint64_t expected = disk->free_bytes + disk->log_bytes + disk->freeing_bytes;

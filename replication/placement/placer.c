@@ -251,6 +251,8 @@ struct place_node placer_describe(const struct placer *p, const struct known_nod
 				    .state = state_of(p, n),
 				    .gone = n->gone,
 				    .is_scarce = n->is_scarce,
+				    .is_short = n->is_short,
+				    .was_full = n->was_full,
 				    .is_unmeasured = n->is_unmeasured,
 				    .weight = placer_weight_of(&n->row, n->disk),
 				    .disk = n->disk };
@@ -314,6 +316,18 @@ static bool has_learner_aside(const struct placer *p, unsigned id)
 	node_id learner = p->configs[id].learner;
 
 	return learner.v != 0 && placer_is_aside(p, learner);
+}
+
+bool placer_has_other_learners(const struct placer *p)
+{
+	for (unsigned id = 0; id < p->options.partitions; id++) {
+		const struct known_node *n = placer_find(p, p->configs[id].learner);
+
+		if (n != NULL && !is_self(p, n) && placer_is_here(p, n) &&
+		    !has_learner_aside(p, id))
+			return true;
+	}
+	return false;
 }
 
 static void make_order(const struct placer *p, unsigned id, struct place_order *o)

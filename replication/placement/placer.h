@@ -34,6 +34,8 @@ struct placer_options {
 	bool (*is_aside)(void *data, node_id node);
 	/* Returns true if the node says that its disk is nearly full. May be NULL. */
 	bool (*is_scarce)(void *data, node_id node);
+	/* Returns true if the node says that it cannot write. May be NULL. */
+	bool (*is_full)(void *data, node_id node);
 	/* Sends this node's report to another; may get lost. NULL: no reports are expected. */
 	void (*send_report)(void *data, node_id to, const struct disk_report *r);
 	/* To the leader of `p`; may get lost. */
@@ -52,6 +54,8 @@ void placer_on_event(struct placer *p, const struct coordinator_event *e);
 void placer_on_news(struct placer *p, const struct coordinator_news *n);
 /* Takes over the report of a node, which may be this one, and leaves NULL. */
 void placer_on_disk(struct placer *p, node_id node, struct disk_report **report);
+/* Returns true if a replica is being copied to another node that is running. */
+bool placer_has_other_learners(const struct placer *p);
 /* Every PLACER_TICK_MILLISECONDS. */
 void placer_tick(struct placer *p, uint64_t now_ms);
 

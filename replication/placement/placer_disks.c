@@ -12,6 +12,8 @@ enum {
 	REPORT_COPIES_PER_MILLISECOND = 3, /* limits a large report to about 10 kB/s */
 	FIRST_REPORT_MILLISECONDS = 5000,
 	RECORD_REPEAT_MILLISECONDS = 5000,
+	/* A compaction takes space for a moment, and releases it again. */
+	STEADY_MILLISECONDS = 10 * 1000,
 	/* Some file systems change their size with their contents. */
 	DISK_CHANGE_PART = 20,
 };
@@ -39,8 +41,7 @@ void placer_on_disk(struct placer *p, node_id node, struct disk_report **report)
 		free(r);
 		return;
 	}
-	if (n->disk == NULL || disk_report_is_short(n->disk) != disk_report_is_short(r) ||
-	    has_lost_planned_copy(p, n, r))
+	if (n->disk == NULL || n->disk->was_short != r->was_short || has_lost_planned_copy(p, n, r))
 		p->stale = true;
 	p->has_new_reports = true;
 	free(n->disk);
@@ -126,21 +127,39 @@ static void record_disk(struct placer *p, struct known_node *n)
 	(void)c->write(c, &row); /* otherwise it is repeated */
 }
 
+/* Replicas and leaderships do not follow each swing of the free space. */
+static void judge_space(struct placer *p, struct known_node *n)
+{
+	const struct placer_options *o = &p->options;
+	bool is_scarce = o->is_scarce != NULL && o->is_scarce(o->data, n->row.id);
+
+	if (n->disk == NULL || !disk_report_is_short(n->disk) || n->ample_ms == 0)
+		n->ample_ms = p->now_ms;
+	if (o->is_full != NULL && o->is_full(o->data, n->row.id))
+		n->full_until_ms = p->now_ms + PLACER_LEADER_REST_MILLISECONDS;
+	bool is_short = p->now_ms >= n->ample_ms + STEADY_MILLISECONDS;
+	bool was_full = p->now_ms < n->full_until_ms;
+
+	p->stale |= is_scarce != n->is_scarce || is_short != n->is_short || was_full != n->was_full;
+	n->is_scarce = is_scarce;
+	n->is_short = is_short;
+	n->was_full = was_full;
+}
+
 void placer_disks_tick(struct placer *p)
 {
 	const struct placer_options *o = &p->options;
 
 	for (unsigned i = 0; i < p->node_count; i++) {
 		struct known_node *n = &p->nodes[i];
-		bool is_scarce = o->is_scarce != NULL && o->is_scarce(o->data, n->row.id);
 		bool is_unmeasured = awaits_report(p, n);
 
 		if (o->send_report != NULL && !knows_reports(p, n)) { /* it was downgraded */
 			free(n->disk);
 			n->disk = NULL;
 		}
-		p->stale |= is_scarce != n->is_scarce || is_unmeasured != n->is_unmeasured;
-		n->is_scarce = is_scarce;
+		judge_space(p, n);
+		p->stale |= is_unmeasured != n->is_unmeasured;
 		n->is_unmeasured = is_unmeasured;
 		if (p->elected && p->complete && p->meta_revision != 0)
 			record_disk(p, n);

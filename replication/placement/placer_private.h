@@ -17,11 +17,13 @@ struct known_node {
 	uint64_t next_removal_ms; /* D7: when the removal may be repeated */
 
 	/* placer_disks.c */
-	struct disk_report *disk;      /* its newest; NULL: none has arrived */
-	uint64_t disk_ms;              /* when that arrived */
-	bool is_scarce, is_unmeasured; /* as in struct place_node */
-	uint64_t next_report_ms;       /* of this node's to it */
-	uint64_t next_record_ms;       /* when the write of its disk's size may be repeated */
+	struct disk_report *disk;                          /* its newest; NULL: none has arrived */
+	uint64_t disk_ms;                                  /* when that arrived */
+	bool is_scarce, is_short, was_full, is_unmeasured; /* as in struct place_node */
+	uint64_t ample_ms;                                 /* when it last was not short */
+	uint64_t full_until_ms;                            /* the end of `was_full` */
+	uint64_t next_report_ms;                           /* of this node's to it */
+	uint64_t next_record_ms; /* when the write of its disk's size may be repeated */
 };
 
 /* What was done about one partition. */

@@ -50,14 +50,26 @@ void placer_survey_free(struct placer_survey **survey)
 	*survey = NULL;
 }
 
+static struct place_input input_of(const struct placer_survey *s)
+{
+	return (struct place_input){ .nodes = s->nodes,
+				     .node_count = s->node_count,
+				     .configs = s->configs,
+				     .partitions = s->partitions,
+				     .copies = s->copies,
+				     .by_weight = s->by_size };
+}
+
 struct place_forecast *placer_survey_forecast(struct placer_survey *s)
 {
-	struct place_input in = { .nodes = s->nodes,
-				  .node_count = s->node_count,
-				  .configs = s->configs,
-				  .partitions = s->partitions,
-				  .copies = s->copies,
-				  .by_weight = s->by_size };
+	struct place_input in = input_of(s);
 
 	return place_forecast(&in, s->plan);
+}
+
+struct place_capacities placer_survey_capacity(const struct placer_survey *s)
+{
+	struct place_input in = input_of(s);
+
+	return place_forecast_capacity(&in);
 }

@@ -24,5 +24,6 @@ void placer_survey_free(struct placer_survey **s);
 /* The caller may change the survey first, to see what a change would move. The survey is good for
  * one forecast, which the caller frees. */
 struct place_forecast *placer_survey_forecast(struct placer_survey *s);
+struct place_capacities placer_survey_capacity(const struct placer_survey *s);
 
 #endif

@@ -1,6 +1,7 @@
 #include "server/status/cluster_metrics.h"
 
 #include "replication/node.h"
+#include "replication/placement/placer_survey.h"
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_view.h"
 #include "server/status/probe_report.h"
@@ -27,6 +28,7 @@ struct cluster_metrics {
 	uint64_t taken_ms;      /* 0: never */
 	uint64_t unanswered_ms; /* since when a loop does not answer; 0: all do */
 	struct cluster_figures figures;
+	struct place_capacities capacity;
 };
 
 /* The figures, not older than they may be. While loops are stuck, the last ones, except that
@@ -44,6 +46,8 @@ static struct cluster_figures figures(struct cluster_metrics *c)
 		if (v != NULL)
 			cluster_view_sum(v, (node_id){ c->node->db->identity.node },
 					 o == NULL ? 1 : o->copies, &c->figures);
+		if (v != NULL && v->survey != NULL && v->survey->is_complete)
+			c->capacity = placer_survey_capacity(v->survey);
 		if (v != NULL || c->unanswered_ms == 0)
 			c->unanswered_ms = v != NULL ? 0 : now;
 		else if (now >= c->unanswered_ms + COMMIT_STALL_MILLISECONDS)
@@ -84,6 +88,32 @@ static double get_min_insync(void *data)
 	const struct cluster_metrics *c = data;
 
 	return c->node->options.cluster == NULL ? 1 : c->node->options.cluster->min_insync;
+}
+
+/* ---- capacity ---- */
+
+static void set_capacity(struct metrics *into, const char *label, struct place_capacity c)
+{
+	if (c.limit.v != 0)
+		gauge_set(metrics_gauge(
+				  into, "tidemark_cluster_capacity_bytes", label,
+				  "How much more stored mail the cluster can take, after the "
+				  "worst loss of so many nodes (`lost`, 0 or 1). It is negative "
+				  "if the present mail does not fit, and absent while a disk is "
+				  "unknown."),
+			  c.bytes);
+}
+
+static void collect_capacity(void *data, struct metrics *into)
+{
+	struct cluster_metrics *c = data;
+
+	(void)figures(c);
+	(void)pthread_mutex_lock(&c->lock);
+	struct place_capacities capacity = c->capacity;
+	(void)pthread_mutex_unlock(&c->lock);
+	set_capacity(into, "lost=\"0\"", capacity.now);
+	set_capacity(into, "lost=\"1\"", capacity.after_loss);
 }
 
 /* ---- etcd's members ---- */
@@ -174,6 +204,7 @@ struct cluster_metrics *cluster_metrics_new(struct metrics *m, struct node *n)
 	for (unsigned i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
 		metrics_callback(m, METRIC_GAUGE, gauges[i].name, "", gauges[i].help,
 				 gauges[i].value, c);
+	metrics_collector(m, collect_capacity, c);
 	probe_metrics(m, n);
 	return c;
 }

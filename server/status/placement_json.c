@@ -8,12 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-static json_t *capacity_json(struct place_capacity c, node_id lost)
+static json_t *capacity_json(struct place_capacity c)
 {
 	if (c.limit.v == 0)
 		return NULL;
-	return json_pack("{s:I, s:I, s:o*}", "bytes", (json_int_t)c.bytes, "node",
-			 (json_int_t)c.limit.v, "lost", lost.v == 0 ? NULL : json_integer(lost.v));
+	return json_pack("{s:I, s:I, s:i, s:o*}", "bytes", (json_int_t)c.bytes, "node",
+			 (json_int_t)c.limit.v, "copies", (int)c.copies, "lost",
+			 c.lost.v == 0 ? NULL : json_integer(c.lost.v));
 }
 
 static json_t *shares_json(const struct placer_survey *s, const struct place_forecast *f)
@@ -44,8 +45,8 @@ json_t *placement_json(struct placer_survey *s)
 			      "moving_bytes", (json_int_t)f->moving_bytes, "unplaced",
 			      (int)f->unplaced, "unplaced_bytes", (json_int_t)f->unplaced_bytes,
 			      "missing", (int)f->missing, "crowded", (int)f->crowded, "capacity",
-			      capacity_json(f->capacity, (node_id){ 0 }), "after_loss",
-			      capacity_json(f->after_loss, f->lost), "nodes", shares_json(s, f));
+			      capacity_json(f->capacity.now), "after_loss",
+			      capacity_json(f->capacity.after_loss), "nodes", shares_json(s, f));
 
 	free(f);
 	return j;

@@ -109,6 +109,10 @@ def says():
                 self.end_headers()
                 self.wfile.write(json.dumps(page).encode())
 
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.do_GET()
+
             def log_message(self, *_):
                 pass
         made.append(http.server.HTTPServer(("127.0.0.1", 0), Handler))

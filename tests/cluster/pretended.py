@@ -203,7 +203,7 @@ def admin_text(self, method, path, body=None):
         step("%s %s" % (method, path), json.dumps(body, separators=(",", ":")))
         return ""
     if path.startswith("/cluster/plan"):
-        return '{"complete": true, "nodes": []}'
+        return read("plan") if os.path.exists("plan") else '{"complete": true, "nodes": []}'
     if path == "/cluster" and os.path.exists("page"):
         return read("page")
     return json.dumps({"node": 3, "ready": True, "nodes": [], "coordinator": {"health": "well"}})

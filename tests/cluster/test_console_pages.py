@@ -226,7 +226,7 @@ def test_a_differing_option_is_named_as_in_the_configuration(make_cluster, brows
     cluster.ops("restart", "--node", 3)
     open_as_operator(browser, cluster)
     browser.see("Healthy", "quota.storage differs: one value on nodes 1, 2; another on node 3")
-    browser.see("Space for more mail", "With all nodes", "is lost", "The disk of node")
+    browser.see("Space for more mail", "With all nodes", "is lost", "Copies", "The disk of node")
 
 
 @slow

@@ -111,6 +111,15 @@ def test_a_restart_starts_a_node_that_is_stopped(tmp_path, files):
     assert m.has("active.tidemarkd") and m.has("enabled.tidemarkd"), m.said
 
 
+def test_a_join_says_what_will_move_and_what_does_not_fit(tmp_path):
+    m = Machine(tmp_path)
+    m.write("plan", json.dumps({"complete": True, "moving_bytes": 3_000_000_000, "nodes": [
+        {"id": 4, "share": 6, "planned": 3, "arriving": 3, "lacks_space": True}]}))
+    m.run(JOIN)
+    assert re.search(r"3 replicas of about 3(\.0)? GB in total will be copied: 3 to node 4", m.said)
+    assert "node 4 gets only 3 of its share of 6 replicas, for lack of space" in m.said
+
+
 @pytest.mark.parametrize("name", ["tidemarkd", "tidemark-etcd"])
 def test_a_service_that_cannot_start_is_tried_for_good(name):
     """Its disk may be full for a day. And jemalloc reads /proc/sys/vm/overcommit_memory."""

@@ -67,6 +67,11 @@ static bool site_is_scarce(void *data, node_id node)
 	return free_of(&((struct site *)data)->machines[node.v]) / 2 < ROOM_RESERVE_MAX_BYTES;
 }
 
+static bool site_is_full(void *data, node_id node)
+{
+	return free_of(&((struct site *)data)->machines[node.v]) == 0;
+}
+
 /* The report takes the way that it takes between nodes. */
 static void report(struct site *s, unsigned node)
 {
@@ -267,6 +272,7 @@ static void elect_new_placer(struct site *s)
 				    .coordinator = &s->coordinator,
 				    .silent_since_ms = site_silent_since,
 				    .is_scarce = site_is_scarce,
+				    .is_full = site_is_full,
 				    .send_report = site_send_report,
 				    .send = site_send,
 				    .data = s };
@@ -613,9 +619,10 @@ START_TEST(three_nodes_hold_what_the_smallest_does)
 	pass(s, 5);
 	struct place_forecast *f = forecast(s);
 
-	ck_assert_uint_eq(f->capacity.limit.v, 2);
-	ck_assert_int_eq(f->capacity.bytes / (int64_t)GB, 90);
-	ck_assert_int_eq(f->after_loss.bytes / (int64_t)GB, 90);
+	ck_assert_uint_eq(f->capacity.now.limit.v, 2);
+	ck_assert_int_eq(f->capacity.now.bytes / (int64_t)GB, 90);
+	ck_assert_int_eq(f->capacity.after_loss.bytes / (int64_t)GB, 90);
+	ck_assert_uint_eq(f->capacity.after_loss.copies, 2);
 	free(f);
 	set_mail(s, 250);
 	settle(s);
@@ -623,7 +630,7 @@ START_TEST(three_nodes_hold_what_the_smallest_does)
 	ck_assert_uint_eq(s->forced_out, PARTITIONS);
 	ck_assert_uint_eq(f->missing, incomplete(s));
 	ck_assert(f->missing > 30 && f->missing < 80 && f->nodes[1].lacks_space);
-	ck_assert_int_lt(f->capacity.bytes, 0);
+	ck_assert_int_lt(f->capacity.now.bytes, 0);
 	free(f);
 	site_free(s);
 }
@@ -637,9 +644,9 @@ START_TEST(the_capacity_is_what_the_cluster_really_takes)
 	struct place_forecast *f = forecast(s);
 
 	/* Two copies share 95 % of 600 GB, and without node 5 one copy has that of 200 GB. */
-	ck_assert_int_eq(f->capacity.bytes / (int64_t)GB, 285 - 100);
-	ck_assert_uint_eq(f->capacity.limit.v, 1);
-	ck_assert_int_eq(f->after_loss.bytes / (int64_t)GB, 190 - 100);
+	ck_assert_int_eq(f->capacity.now.bytes / (int64_t)GB, 285 - 100);
+	ck_assert_uint_eq(f->capacity.now.limit.v, 1);
+	ck_assert_int_eq(f->capacity.after_loss.bytes / (int64_t)GB, 190 - 100);
 	free(f);
 	for (unsigned gigabytes = 100; gigabytes <= 285; gigabytes += 5) {
 		set_mail(s, gigabytes);
@@ -669,16 +676,87 @@ START_TEST(a_full_zone_lends_its_copies_and_gets_them_back)
 }
 END_TEST
 
-START_TEST(a_nearly_full_node_leads_nothing)
+START_TEST(only_a_node_that_was_just_full_leads_nothing)
 {
 	struct site *s = site_new(true, LIST(100, 100, 100), NULL, 50);
+	struct machine *m = &s->machines[2];
 
 	pass(s, 5);
-	s->machines[2].foreign = free_of(&s->machines[2]) - ROOM_RESERVE_MAX_BYTES;
+	uint64_t all = free_of(m);
+
+	m->foreign = all - ROOM_RESERVE_MAX_BYTES;
 	settle(s);
+	ck_assert_uint_eq(s->swaps, 0);
+
+	for (unsigned i = 0; i < 10; i++) {
+		m->foreign = all;
+		placer_tick(s->placer, s->now_ms += 100); /* too briefly for R4 */
+		m->foreign = all - ROOM_RESERVE_MAX_BYTES;
+		pass(s, 20);
+	}
 	ck_assert_uint_eq(held(s, 2), PARTITIONS);
 	ck_assert_uint_eq(led(s, 2), 0);
-	ck_assert_uint_eq(led(s, 1), PARTITIONS / 2);
+	ck_assert_uint_eq(s->swaps, PARTITIONS / 3);
+	pass(s, 60);
+	ck_assert_uint_eq(led(s, 2), PARTITIONS / 3);
+	site_free(s);
+}
+END_TEST
+
+START_TEST(a_compaction_moves_nothing)
+{
+	struct site *s = site_new(true, LIST(100, 100, 100, 100), NULL, 50);
+
+	pass(s, 5);
+	for (unsigned i = 0; i < 40; i++) {
+		struct machine *m = &s->machines[1 + i % 4];
+
+		m->foreign = free_of(m) - ROOM_RESERVE_MAX_BYTES;
+		pass(s, 4);
+		m->foreign = 0;
+	}
+	settle(s);
+	ck_assert_uint_eq(s->swaps, 0);
+	site_free(s);
+}
+END_TEST
+
+START_TEST(two_short_nodes_do_not_trade_replicas)
+{
+	struct site *s = site_new(true, LIST(100, 100, 1000, 1000), NULL, 50);
+
+	settle(s);
+	unsigned before = held(s, 1);
+
+	s->machines[1].foreign = free_of(&s->machines[1]) - GB;
+	pass(s, 60);
+	unsigned relieved = held(s, 1), copied = s->copied;
+
+	ck_assert_uint_lt(relieved, before);
+	s->machines[1].foreign = 0;
+	s->machines[2].foreign = free_of(&s->machines[2]) - GB;
+	pass(s, 120);
+	ck_assert_uint_eq(s->copied, copied);
+	settle(s); /* The first has had space for long enough now. */
+	ck_assert_uint_gt(held(s, 1), relieved);
+	site_free(s);
+}
+END_TEST
+
+START_TEST(a_nearly_full_node_gets_nothing_for_an_outdated_copy)
+{
+	struct site *s = site_new(true, LIST(100, 100, 100), NULL, 20);
+
+	pass(s, 5);
+	s->machines[3].foreign = free_of(&s->machines[3]);
+	pass(s, 2);
+	set_mail(s, 40);
+	pass(s, 1);
+	for (unsigned node = 1; node <= 3; node++)
+		s->machines[node].foreign =
+			100 * GB - data_of(&s->machines[node]) - ROOM_RESERVE_MAX_BYTES;
+	pass(s, DROP_SECONDS / 2);
+	ck_assert_uint_eq(s->copied, 0);
 	site_free(s);
 }
 END_TEST
@@ -754,7 +832,10 @@ int main(void)
 	tcase_add_test(c, three_nodes_hold_what_the_smallest_does);
 	tcase_add_test(c, the_capacity_is_what_the_cluster_really_takes);
 	tcase_add_test(c, a_full_zone_lends_its_copies_and_gets_them_back);
-	tcase_add_test(c, a_nearly_full_node_leads_nothing);
+	tcase_add_test(c, only_a_node_that_was_just_full_leads_nothing);
+	tcase_add_test(c, a_compaction_moves_nothing);
+	tcase_add_test(c, two_short_nodes_do_not_trade_replicas);
+	tcase_add_test(c, a_nearly_full_node_gets_nothing_for_an_outdated_copy);
 	tcase_add_loop_test(c, any_disks_come_to_rest, 0, (int)random_rounds(32));
 	tcase_add_test(c, a_cut_or_foreign_report_is_refused);
 	suite_add_tcase(s, c);

@@ -7,16 +7,12 @@ from contextlib import suppress
 from typing import Optional
 
 from tidemark.admin import Admin, Json, Refused
-from tidemark.messages import Trouble, counted, say
+from tidemark.messages import Trouble, counted, say, some
 from tidemark.terminal import size_text
 from tidemark.waiting import wait_for
 
 COMPLETE_SECONDS = 15
 NODES_SHOWN = 8
-
-
-def some(texts: list[str]) -> str:
-    return ", ".join(texts[:NODES_SHOWN] + ["..."] * (len(texts) > NODES_SHOWN))
 
 
 def fetch_plan(admin: Admin, query: str = "") -> Optional[Json]:
@@ -43,7 +39,7 @@ def moves_text(plan: Json) -> str:
     return "%s of about %s in total will be copied: %s" % (
         counted(sum(n["arriving"] for n in targets), "replica", "replicas"),
         size_text(plan["moving_bytes"]),
-        some(["%d to node %d" % (n["arriving"], n["id"]) for n in targets]))
+        some(["%d to node %d" % (n["arriving"], n["id"]) for n in targets], NODES_SHOWN))
 
 
 def shortfalls(plan: Json) -> list[str]:
@@ -96,7 +92,8 @@ def capacity_lines(plan: Json) -> list[str]:
     if not plan.get("capacity"):
         return []
     lines = ["space for mail: " + capacity_text(plan["capacity"])]
-    if "after_loss" in plan:
-        lines.append("if node %d is lost: %s" % (plan["after_loss"]["lost"],
-                                                 capacity_text(plan["after_loss"])))
+    if loss := plan.get("after_loss"):
+        lines.append("if node %d is lost: %s" % (loss["lost"], capacity_text(loss)))
+        if loss["copies"] < plan["capacity"]["copies"]:
+            lines[-1] += ", with only " + counted(loss["copies"], "copy", "copies")
     return lines + shortfalls(plan)[:NODES_SHOWN]

@@ -564,8 +564,8 @@ static const struct named {
 	{ "Capacity",
 	  "How many more bytes of stored mail the cluster can take; negative if it has too much. "
 	  "`node` has the smallest disk that limits this. `lost` is the node whose loss is "
-	  "assumed.",
-	  "bytes*:integer node*:integer lost:integer" },
+	  "assumed, and each partition then has `copies` replicas.",
+	  "bytes*:integer node*:integer copies*:integer lost:integer" },
 	{ "NodeShare",
 	  "A node's replicas: the `share` that its weight calls for, and how many are `planned`. "
 	  "`weight` is 0 if the cluster balances by count.",

@@ -14,6 +14,7 @@ export const capacityCard = ({ placement }) =>
       [
         ['Case', ({ lost }) => (lost ? `If node ${lost} is lost` : 'With all nodes')],
         ['Space', amountOf],
+        ['Copies', ({ copies }) => String(copies)],
         ['Limited by', ({ node }) => `The disk of node ${node}`],
       ],
       [placement.capacity, placement.after_loss].filter(Boolean),
