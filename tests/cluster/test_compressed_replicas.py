@@ -151,13 +151,13 @@ def test_nodes_that_are_85_percent_full_repair_each_kind_of_file(make_cluster):
     rng, account, mails = random.Random(1), cluster.account(), []
 
     def settled_free_share():
-        """The sweeper waits until enough is due."""
+        """The sweeper waits until enough is due. The nodes' indexes differ by 5 % of a disk."""
         wait_until(lambda: all(bytes_in(cluster.data(n), "bulk/*.bulk") < DISK_BYTES / 64
                                for n in cluster.ids()), LIMIT_SECONDS, 0.5)
-        return max(shutil.disk_usage(cluster.data(n)).free for n in cluster.ids()) / DISK_BYTES
+        return min(shutil.disk_usage(cluster.data(n)).free for n in cluster.ids()) / DISK_BYTES
     with cluster.connect(1, account) as c:
         while (share := settled_free_share()) > 0.15:
-            for _ in range(1 + int((share - 0.15) * DISK_BYTES * 0.7 / LARGE)):
+            for _ in range(1 + int((share - 0.15) * DISK_BYTES * 0.4 / LARGE)):
                 new = [random_mail(rng, LARGE), random_mail(rng, LARGE // 20)]
                 append_all(c, new)
                 mails += new

@@ -53,8 +53,11 @@ def flip(path, offset, bit=0):
 def flip_in_mail(data, kind, mail):
     """Returns the file in which it has damaged the mail."""
     for path in files(data, kind):
-        with open(path, "rb") as f:
-            stored = f.read()
+        try:
+            with open(path, "rb") as f:
+                stored = f.read()
+        except FileNotFoundError:  # Its bodies have just been moved, maybe to a new file.
+            return flip_in_mail(data, kind, mail)
         for start in range(len(mail) // 2, len(mail) // 2 + 400, 20):
             if (at := compressed.offset_of(stored, mail[start:start + 24])) >= 0:
                 flip(path, at)
