@@ -154,23 +154,6 @@ static int connect_to_address(struct ldap_link *l, const char *address, int port
 	return rc;
 }
 
-/* The name of an Active Directory domain has the addresses of all its controllers. */
-static int connect_socket(struct ldap_link *l, const LDAPURLDesc *url)
-{
-	char addresses[ADDRESSES_MAX][RESOLVED_BYTES];
-	unsigned count =
-		resolve_all(url->lud_host, RESOLVE_WAIT_MILLISECONDS, addresses, ADDRESSES_MAX);
-	int rc = fail_to_connect(l, "the host name cannot be resolved");
-
-	for (unsigned i = 0; i < count && clock_boot_ms() < l->deadline_ms; i++) {
-		rc = connect_to_address(l, addresses[l->address_turn % count], url->lud_port);
-		if (rc == LDAP_SUCCESS)
-			break;
-		l->address_turn++;
-	}
-	return rc;
-}
-
 /* ---- opening and closing ---- */
 
 static bool set_number(LDAP *handle, int option, int value)
@@ -247,6 +230,44 @@ static int secure_link(struct ldap_link *l, bool is_implicit)
 	return record_result(l, "TLS failed (check ldap.ca and the certificate's host name)", rc);
 }
 
+static int open_address(struct ldap_link *l, const LDAPURLDesc *parts, const char *address)
+{
+	int rc = connect_to_address(l, address, parts->lud_port);
+
+	if (rc == LDAP_SUCCESS)
+		rc = create_handle(l, l->url);
+	if (rc == LDAP_SUCCESS)
+		rc = secure_link(l, strcmp(parts->lud_scheme, "ldaps") == 0);
+	if (rc != LDAP_SUCCESS)
+		ldap_link_close(l);
+	return rc;
+}
+
+/* The name of an Active Directory domain has the addresses of all its controllers. One that accepts
+ * the connection and then stalls must leave time for the others. */
+static int open_any_address(struct ldap_link *l, const LDAPURLDesc *parts)
+{
+	char addresses[ADDRESSES_MAX][RESOLVED_BYTES];
+	unsigned count =
+		resolve_all(parts->lud_host, RESOLVE_WAIT_MILLISECONDS, addresses, ADDRESSES_MAX);
+	const uint64_t deadline_ms = l->deadline_ms;
+	const unsigned first = l->address_turn;
+	int rc = fail_to_connect(l, "the host name cannot be resolved");
+
+	for (unsigned i = 0; rc != LDAP_SUCCESS && i < count && clock_boot_ms() < deadline_ms;
+	     i++) {
+		if (i + 1 < count)
+			ldap_link_set_deadline(
+				l, MIN(deadline_ms, clock_boot_ms() + UNREACHABLE_MILLISECONDS));
+		l->address_turn = first + i;
+		rc = open_address(l, parts, addresses[l->address_turn % count]);
+		if (rc != LDAP_SUCCESS)
+			l->address_turn = first + i + 1;
+		ldap_link_set_deadline(l, deadline_ms);
+	}
+	return rc;
+}
+
 int ldap_link_open(struct ldap_link *l, const char *url)
 {
 	LDAPURLDesc *parts = NULL;
@@ -256,16 +277,10 @@ int ldap_link_open(struct ldap_link *l, const char *url)
 	ldap_link_close(l);
 	if (ldap_url_parse(url, &parts) != LDAP_URL_SUCCESS)
 		return fail_to_connect(l, "the URL is invalid");
-	int rc = connect_socket(l, parts);
-
-	if (rc == LDAP_SUCCESS)
-		rc = create_handle(l, url);
-	if (rc == LDAP_SUCCESS)
-		rc = secure_link(l, strcmp(parts->lud_scheme, "ldaps") == 0);
-	ldap_free_urldesc(parts);
 	l->url = url;
-	if (rc != LDAP_SUCCESS)
-		ldap_link_close(l);
+	int rc = open_any_address(l, parts);
+
+	ldap_free_urldesc(parts);
 	return rc;
 }
 

@@ -178,6 +178,9 @@ def test_a_slash_in_the_name_of_a_group_becomes_a_hyphen(site: LdapSite, slapd: 
         owner.okay("SETACL INBOX ", imapc.Lit(("$" + name).encode()), " lr")
         member.okay('EXAMINE "Other Users/%s/INBOX"' % JOE)
     assert site.accounts()["rita@example.org"]["groups"] == [name]
+    with LdapSite([slapd.url], env={"TIDEMARK_PROTOCOL": "11"}, **MAPPINGS) as unfinalized:
+        assert unfinalized.log_in("rita") == "OK"
+        assert "groups" not in unfinalized.accounts()["rita@example.org"]
 
 
 @pytest.mark.parametrize("options, groups", [

@@ -3,6 +3,7 @@ import contextlib
 import pathlib
 import re
 import shlex
+import socket
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -224,8 +225,9 @@ def test_a_service_account_that_has_worked_is_tried_again_soon(new_slapd):
         wait_until(lambda: site.log_in("joe@example.org") == "OK", step=0.5)
 
 
-def test_the_next_address_of_a_name_is_tried(new_slapd, tmp_path):
-    """Only the second address has a server."""
+@pytest.mark.parametrize("stalls", [False, True])
+def test_the_next_address_of_a_name_is_tried(new_slapd, tmp_path, stalls):
+    """The first address refuses connections, or accepts them and stays silent."""
     hosts, launcher = tmp_path / "hosts", tmp_path / "tidemarkd"
     hosts.write_text("127.0.0.1 dc.example.org\n127.0.0.2 dc.example.org\n")
     enter = "unshare --mount sh -c 'mount --bind \"$0\" /etc/hosts && exec \"$@\"' %s" % hosts
@@ -237,9 +239,13 @@ def test_the_next_address_of_a_name_is_tried(new_slapd, tmp_path):
     slapd.kill()
     slapd.urls = "%s %s" % (slapd.url, slapd.tls_url.replace("127.0.0.1", "127.0.0.2"))
     slapd.start()
-    with LdapSite([slapd.tls_url.replace("127.0.0.1", "dc.example.org")],
-                  program=str(launcher)) as site:
-        assert site.log_in("joe@example.org") == "OK", site.server.log_tail()
+    with socket.socket() as first:
+        first.bind(("127.0.0.1", int(slapd.tls_url.rpartition(":")[2])))
+        if stalls:
+            first.listen()
+        with LdapSite([slapd.tls_url.replace("127.0.0.1", "dc.example.org")], {"timeout": "60s"},
+                      program=str(launcher)) as site:
+            assert site.deliver("nobody@example.org") == 550, site.server.log_tail()
 
 
 def test_a_refusal_of_one_server_is_final(new_slapd):
