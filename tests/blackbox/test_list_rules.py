@@ -58,6 +58,8 @@ def test_yes_or_no_is_never_a_password(read, kind, heading):
 
 @pytest.mark.parametrize("kind, text, heading", [
     ("users", "Osoite,Osasto\na@x,%s", "Osasto"), ("mail", "Email,old,Osasto\na@x,,%s", "Osasto"),
+    ("users", "upn,department\na@x,%s", "department"),
+    ("users", "workmail,team\na@x,%s", "team"),
     ("users", "mail,newpassword\na,%s", "newpassword"),
     ("users", "user,Password required\na,%s", "Password required"),
     ("mail", "id,user,Last bad password\n7,a,%s", "Last bad password"),

@@ -47,6 +47,8 @@ STATUS_HEADINGS = {
     "flags": "useraccountcontrol",  # Active Directory's bits
 }
 STATUS_PREFIX = "(is)?(account|user|mailbox|alias|login|signin|konto)?(is)?"
+# Other words that show a row to be a heading, although they give no column a meaning.
+NAME_LIKE = re.compile(r"upn|u?id|.*(name|mail|address|login|account)")
 HEADING_UNIT = re.compile(r"[\s_(\[]+(?:in )?([KMGT]i?B|bytes)[)\]]?$", re.I)
 HEADING_REMARK = re.compile(r"[(\[](required|read.?only)[)\]]\s*$", re.I)
 
@@ -261,7 +263,7 @@ def is_unknown_heading(rows: list[Row]) -> bool:
             and all(re.fullmatch(r"([^\W\d]|[ '()-])*", cell) for cell in first.cells)
             and (first.cells[0][:1].isupper() or any(map(kind_of, first.cells))
                  or any(map(mentions_password, first.cells))
-                 or any(heading_word(cell).endswith("name") for cell in first.cells)))
+                 or any(NAME_LIKE.fullmatch(heading_word(cell)) for cell in first.cells)))
 
 
 def is_title(row: Row) -> bool:
