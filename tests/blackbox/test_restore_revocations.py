@@ -7,10 +7,11 @@ import shutil
 import pytest
 
 from lib import imapc
-from lib.backups import Place, append, mails, share_of
+from lib.backups import Place, append, mails, next_second, share_of
 from lib.consolec import Console
 from lib.ports import free_ports
 from lib.server import binary
+from lib.variants import slow
 from lib.waiting import let_time_pass, wait_until
 from tidemark.backup import revocations
 from tidemark.backup.private_server import offline
@@ -190,6 +191,48 @@ def test_a_suspended_or_deleted_domain_stays_closed(site):
     assert site.admits(ANN, "pw")
 
 
+@pytest.mark.parametrize("what", [("--domain", "shop.example"), (ANN,)], ids=["domain", "account"])
+def test_a_domain_that_was_suspended_before_its_deletion_opens_no_account(site, what):
+    page = "/domains/shop.example"
+    first = site.backup()
+    site.ask("POST", page + "/suspend", {})
+    wait_until(lambda: not site.ask("GET", page)["busy"])
+    site.ask("DELETE", page)
+    wait_until(lambda: site.server.admin.request("GET", page)[0] == 404)
+    site.backup()
+    site.ops("restore", *what, "--into", "--at", first)
+    assert site.ask("GET", PAGE) and not site.admits(ANN, "pw")
+
+
+def test_without_a_readable_later_backup_the_valid_tokens_are_listed(site):
+    site.ask("POST", "/tokens", {"name": "stolen", "rights": "read"})
+    first = site.backup()
+    site.ask("DELETE", "/tokens/stolen")
+    site.backup()
+    share = share_of(site)
+    with open(share.run_path(share.times()[-1]), "w") as f:
+        f.write("damaged")
+    said, _ = site.restore_server("--at", first)
+    assert "cannot read the revocations" in said and "revoked later: stolen (read)" in said
+
+
+def test_a_damaged_backup_in_between_is_skipped(site):
+    site.backup()
+    moment = next_second()
+    site.backup()
+    site.ask("PUT", PAGE, {"password": "new"})
+    site.backup()
+    site.server.admin.delete(ANN)
+    site.backup()
+    share = share_of(site)
+    with open(share.run_path(share.times()[1]), "w") as f:
+        f.write("damaged")
+    site.ops("restore", ANN, "--into", "--at", moment)
+    assert site.admits(ANN, "new")
+    site.restore_server("--at", moment)
+    assert site.admits(ANN, "new")
+
+
 def test_an_unreadable_later_backup_causes_a_warning(site):
     first = site.backup()
     site.ask("PUT", PAGE, {"password": "new"})
@@ -221,7 +264,7 @@ def test_another_installation_is_no_later_record(site):
     assert not site.restore_server("--at", first)[1]["revocations"] and site.admits(ANN, "pw")
 
 
-@pytest.mark.parametrize("backups", ["none", "before the deletion", "after the deletion"])
+@pytest.mark.parametrize("backups", ["none", "after the deletion", *slow("before the deletion")])
 def test_a_deleted_account_returns_with_its_last_revocations(site, backups):
     """Without a later backup, the running server's log is the record."""
     grant(site)
@@ -249,7 +292,7 @@ def test_a_deleted_account_returns_with_its_last_revocations(site, backups):
     assert site.admits(ANN, "pw") and site.acl("Work") == {BOB, EVE}
 
 
-@pytest.mark.parametrize("command", ["restore", "restore --at", "undelete"])
+@pytest.mark.parametrize("command", ["restore", "undelete", *slow("restore --at")])
 def test_a_deleted_folder_returns_without_a_removed_share(site, command):
     grant(site)
     site.ask("POST", "/accounts/%s/rename" % BOB, {"name": "new-" + BOB})

@@ -167,8 +167,11 @@ def carry_into_saved(saved: Saved, carried: Carried,
         a.take_settings(a.settings)
         sought = Sought(a.partition, a.identity.lineage())
         carried.know(carrying.known_until(sought))
-        if sought not in carrying.found and (role := a.settings["account"]["role"]):
-            carried.roles.append("%s (%s)" % (a.name, ROLES[role]))
+        row = a.settings["account"]
+        if found := carrying.found.get(sought):  # This counts only if its domain is lost.
+            row["suspended"] = row["suspended"] or found.value["account"]["suspended"]
+        elif row["role"]:
+            carried.roles.append("%s (%s)" % (a.name, ROLES[row["role"]]))
     for a, folders in shared.items():
         a.rights = [(s.folder[1], entry) for s in folders if s.folder
                     for entry in carrying.keep_rights(
@@ -283,7 +286,7 @@ class ServerCarrying(Carrying):
         if domain := self.suspended.get(domain_of(name_of(row))):
             row["suspended"] = domain["suspension"]
         sought = Sought(partition, lineage_of(row, partition))
-        if has_record and not is_current(self.found, sought):
+        if has_record and (not is_current(self.found, sought) or self.found[sought].is_final):
             self.carried.returned[name_of(row)] = self.known_until(sought)
         if not has_record and row["role"]:
             self.carried.roles.append("%s (%s)" % (name_of(row), ROLES[row["role"]]))

@@ -122,7 +122,7 @@ class Later:
 
     def roll(self, snapshot: Snapshot, path: str, until: int) -> None:
         snapshot.roll(json_lines([self.program, "--get-changes", path]))
-        snapshot.time = until
+        snapshot.time, snapshot.is_rolled = until, True
 
     def read_gap(self, share: Share, at: int) -> Snapshot | None:
         """Returns the run with the changes up to the next one, if those were saved."""
@@ -192,7 +192,7 @@ class Later:
               base: Base) -> None:
         """A node that was cut off has an older version of a partition, however new its backup."""
         self.holders.update(snapshot.holders)
-        if max(snapshot.time, snapshot.run.time) < base.time:
+        if not snapshot.is_later_than(base.time):
             return
         for sought in wanted:
             if (value := value_in(snapshot, sought)) is None:

@@ -251,17 +251,19 @@ class Restoring:
         is_whole = bool(gone or domains) or any(i.origin for i in self.identities.values())
         # The second pass finds the accounts that the latest state of their partition lacks.
         passes: list[Runs] = [runs, []] if len(runs) > 1 else [[]]
-        for others in passes:
-            for at, share in runs:
-                if wanted:
-                    wanted = self.from_run(at, share, wanted, is_whole, others)
+        try:
+            for others in passes:
+                for at, share in runs:
+                    if wanted:
+                        wanted = self.from_run(at, share, wanted, is_whole, others)
+        finally:  # A repeated command finds the accounts open, and has nothing to report.
+            self.carried.report()
         if wanted and wanted[0] in self.skipped:
             self.outdated.admit(wanted[0], *self.skipped[wanted[0]])
         if wanted:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"
                           % (wanted[0], time_text(runs[0][0]), self.near))
-        self.carried.report()
         return tell(self.results, {"healed": self.healed, "not_restored": self.not_restored,
                                    **self.carried.result()})
 

@@ -36,6 +36,7 @@ class Snapshot:
         """It takes the partitions `covered`, and the accounts in `lineages`; None means all."""
         self.run, self.covered, self.lineages = run, covered, lineages
         self.time = run.begun  # It has all changes before this one.
+        self.is_rolled = False
         self.positions: dict[int, Position] = {}
         self.rows: dict[int, dict[str, Json]] = {p: {} for p in covered}
         self.holders: dict[tuple[str, int], Holder] = {}  # by key and id
@@ -44,6 +45,10 @@ class Snapshot:
         self.places: dict[str, tuple[int, int]] = {}  # by lineage
         self.deleted: set[tuple[int, int]] = set()
         self.domains: dict[tuple[str, int], tuple[int, Json]] = {}  # by name and creation
+
+    def is_later_than(self, time: float) -> bool:
+        """A run's time is rounded up, so its changes may end before it."""
+        return self.run.time > time or (self.is_rolled and max(self.time, self.run.time) >= time)
 
     def account(self, lineage: str) -> Json | None:
         place = self.places.get(lineage)

@@ -53,10 +53,10 @@ def place(wanted: Wanted, content: Content, path: str, links: bool, progress: Pr
 def later_changes(share: Share, run: Run) -> Run | None:
     """The next run, if it knows all that has changed in between."""
     later = next((at for at in share.whole_times() if at > run.time), None)
-    if later is None:
-        return None
-    found = share.run(later)
-    return found if found.after == share.name_of(run.time) else None
+    with suppress(Trouble):  # A damaged one leaves a gap.
+        if later is not None and share.run(later).after == share.name_of(run.time):
+            return share.run(later)
+    return None
 
 
 def files_at(share: Share, run: Run, moment: float) -> tuple[dict[str, Content], int]:

@@ -280,7 +280,10 @@ class Share:
 
     def floor(self) -> int:
         """Clients may have seen UIDVALIDITYs up to this one."""
-        given = [self.run(at).uidvalidity for at in self.times()]
+        given = [0]
+        for at in self.times():
+            with suppress(Trouble):  # The clock and the margin exceed what a damaged run knew.
+                given.append(self.run(at).uidvalidity)
         with suppress(OSError, ValueError), open(self.given, encoding="ascii") as f:
             given.append(int(f.read()))
         return max(given)
