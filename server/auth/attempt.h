@@ -76,6 +76,8 @@ struct auth_attempt {
 	const char *cause; /* for the operator, where the outcome does not say it; a constant */
 	bool blocked_here; /* by the account's row, wherever it comes from */
 	char *refusal;     /* why nobody may enter the account from here; NULL: he may */
+	char *detail; /* for the operator: the check that a token has failed, or NULL */
+	bool is_token_refused; /* the row is read only to record that for the account */
 	const char *scram_cause; /* replaces the cause "password"; NULL: none */
 	Tm__LoginScope scope;    /* of the row that was read last */
 	Tm__LoginScope master_scope;
@@ -131,8 +133,10 @@ void attempt_free(struct auth_attempt *t);
 void attempt_step(struct auth_attempt *t);
 /* The client is who it says. */
 void attempt_right(struct auth_attempt *t);
-/* Another server does not know the token. */
-void attempt_refuse_token(struct auth_attempt *t);
+/* Refuses the token. The client does not learn `why`, which is copied. */
+void attempt_refuse_token(struct auth_attempt *t, const char *why);
+/* Sends that refusal. */
+void attempt_send_refusal(struct auth_attempt *t);
 
 /* ---- auth_address.c ---- */
 

@@ -45,6 +45,7 @@ static const char *cause_of(const struct auth_attempt *t, enum auth_outcome outc
 
 void attempt_remember(const struct auth_attempt *t, enum auth_outcome outcome)
 {
+	const char *detail = t->detail != NULL ? t->detail : t->why;
 	struct activity *a = front_options(t->peer.front)->activity;
 	const struct activity_event e = {
 		.kind = ACTIVITY_FAILURE,
@@ -52,7 +53,7 @@ void attempt_remember(const struct auth_attempt *t, enum auth_outcome outcome)
 		.what = cause_of(t, outcome),
 		.service = t->peer.service,
 		.address = t->address,
-		.detail = t->why == NULL ? span_str("") : span_str(t->why),
+		.detail = span_str(detail == NULL ? "" : detail),
 	};
 
 	if (attempt_name(t).bytes == 0)

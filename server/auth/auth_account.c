@@ -245,6 +245,12 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 {
 	bool there = f->outcome == TM__OUTCOME__DONE && f->account != NULL;
 
+	if (t->is_token_refused) {
+		if (there)
+			take_who(t, f->account);
+		attempt_send_refusal(t);
+		return;
+	}
 	if (!t->rereads_row && attempt_weigh(t, f))
 		return;
 	attempt_take_own_names(t, f);
@@ -377,6 +383,8 @@ static bool check_scopes(struct auth_attempt *t)
 	return false;
 }
 
+static const char token_revoked[] = "the token was issued before the account was secured (iat)";
+
 /* Returns whether the access token was issued before its owner's account was secured. */
 static bool is_token_revoked(const struct auth_attempt *t)
 {
@@ -419,7 +427,7 @@ static void ask_userdb(struct auth_attempt *t)
 static void admit(struct auth_attempt *t)
 {
 	if (t->acts_for.bytes == 0 && is_token_revoked(t)) {
-		attempt_refuse_token(t);
+		attempt_refuse_token(t, token_revoked);
 		return;
 	}
 	if (t->refusal != NULL && t->acts_for.bytes == 0) {
@@ -549,7 +557,7 @@ static void on_master(struct auth_attempt *t, const Tm__AccountRow *row)
 	if (row != NULL)
 		take_who(t, row);
 	if (is_token_revoked(t))
-		attempt_refuse_token(t);
+		attempt_refuse_token(t, token_revoked);
 	else
 		attempt_enter(t);
 }

@@ -55,6 +55,7 @@ void attempt_free(struct auth_attempt *t)
 	g_free(t->entry_name);
 	g_free(t->access_name);
 	g_free(t->why);
+	g_free(t->detail);
 	g_free(t->refusal);
 	g_strfreev(t->groups);
 	g_free(t->key);
@@ -91,6 +92,7 @@ void attempt_log(const struct auth_attempt *t, enum auth_outcome outcome)
 		.address = t->address,
 		.from = throttle_address(t->auth->throttle, t->address),
 		.outcome = auth_outcome_names[outcome],
+		.detail = t->detail,
 	};
 
 	if (outcome != AUTH_DONE) {
@@ -217,9 +219,19 @@ void attempt_right(struct auth_attempt *t)
 		attempt_enter(t);
 }
 
-void attempt_refuse_token(struct auth_attempt *t)
+void attempt_refuse_token(struct auth_attempt *t, const char *why)
 {
 	attempt_count(t, THROTTLE_WRONG);
+	t->detail = g_strdup(why);
+	t->is_token_refused = true;
+	if (t->is_there || t->no_such_name || attempt_name(t).bytes == 0)
+		attempt_send_refusal(t);
+	else
+		attempt_read_row(t, t->name.at);
+}
+
+void attempt_send_refusal(struct auth_attempt *t)
+{
 	buf_reset(&t->output);
 	bearer_put_refusal(strcmp(t->mechanism, "XOAUTH2") == 0, &t->output);
 	challenge(t, REFUSED);

@@ -13,6 +13,7 @@
 #include "storage/base/thread.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ struct waiting_line {
 	struct login_failure f; /* its strings that are no constants stand below */
 	char account[ACCOUNT_NAME_MAX_BYTES + 1];
 	char address[ADDRESS_BYTES];
+	char *detail;  /* g_free() */
 	unsigned next; /* in its chain; NONE: it is the last */
 };
 
@@ -46,6 +48,9 @@ struct failure_log {
 
 static void write_failure(const struct login_failure *f, uint64_t left_out)
 {
+	if (f->detail != NULL) /* fail2ban's filter would not match the next line with another key */
+		log_info("token refused", LOG_SESSION(f->session), LOG_SPAN("account", f->account),
+			 LOG_STR("why", f->detail));
 	log_info("not authenticated", LOG_SESSION(f->session), LOG_SPAN("account", f->account),
 		 LOG_STR("mechanism", f->mechanism), LOG_STR("address", f->address),
 		 LOG_STR("outcome", f->outcome), LOG_LEFT_OUT(left_out));
@@ -110,6 +115,7 @@ static void push_line(struct failure_log *l, const struct login_failure *f)
 		memcpy(w->account, f->account.at, n);
 	w->f.account.bytes = n;
 	(void)snprintf(w->address, sizeof(w->address), "%s", f->address);
+	w->f.detail = w->detail = g_strdup(f->detail);
 	w->next = NONE;
 	if (c->first == NONE)
 		c->first = at;
@@ -160,6 +166,7 @@ static void *write_waiting(void *data)
 		uint64_t left_out = tell_left_out(l);
 		(void)pthread_mutex_unlock(&l->lock);
 		write_failure(&w.f, left_out);
+		g_free(w.detail);
 		(void)pthread_mutex_lock(&l->lock);
 	}
 	(void)pthread_mutex_unlock(&l->lock);

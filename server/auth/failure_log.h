@@ -21,6 +21,7 @@ struct login_failure {
 	const char *address;
 	uint64_t from; /* the address as a number: throttle_address() */
 	const char *outcome;
+	const char *detail; /* why a token was refused; may be NULL */
 };
 
 /* On 0 *ret owns it. ERR_IO: no threads. */

@@ -144,13 +144,9 @@ static char *form_encoded(const char *text)
 	return g_string_free(form, FALSE);
 }
 
-static void set_client(const struct http_source *h, CURL *easy)
+void http_set_client(CURL *easy, const char *client, const char *secret)
 {
-	const char *secret = h->options->token_secret;
-
-	if (h->options->token_client == NULL)
-		return;
-	char *name = form_encoded(h->options->token_client);
+	char *name = form_encoded(client);
 	char *password = form_encoded(secret == NULL ? "" : secret);
 	curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
 	curl_easy_setopt(easy, CURLOPT_USERNAME, name);
@@ -181,8 +177,8 @@ void http_source_start(struct http_source *h, struct ask *q)
 	const struct users_options *o = h->options;
 	http_prepare(easy, token ? o->token_url : o->http, token ? o->token_ca : o->http_ca,
 		     users_patience_ms(o->timeout_ms), &c->answer);
-	if (token)
-		set_client(h, easy);
+	if (token && o->token_client != NULL)
+		http_set_client(easy, o->token_client, o->token_secret);
 	curl_easy_setopt(easy, CURLOPT_HTTPHEADER, token ? h->form_header : h->json_header);
 	curl_easy_setopt(easy, CURLOPT_PRIVATE, c);
 	curl_easy_setopt(easy, CURLOPT_POSTFIELDS, c->body);
@@ -234,14 +230,17 @@ static enum users_said password_said(long status, json_t *j)
 
 /* RFC 7662 2.2: who asks may not (401) says nothing about the token. */
 static enum users_said token_said(const struct http_source *h, long status, json_t *j,
-				  const char **name)
+				  const char **name, struct token_fault *f)
 {
 	json_t *active = json_object_get(j, "active");
 
 	if (status < 200 || status > 299 || !json_is_boolean(active))
 		return USERS_UNAVAILABLE;
-	*name = token_name(j, h->options);
-	return json_is_true(active) && *name != NULL ? USERS_YES : USERS_NO;
+	if (json_is_true(active))
+		*name = token_name(j, h->options, f);
+	else
+		(void)token_refuse(f, "the introspection service reports that the token is not active");
+	return *name != NULL ? USERS_YES : USERS_NO;
 }
 
 /* Everybody who logs in comes here while it is down. */
@@ -278,7 +277,7 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc)
 	json_t *j = json_loadb(c->answer.at == NULL ? "" : c->answer.at, c->answer.bytes, 0, NULL);
 	bool token = c->question->about == USERS_TOKEN;
 	enum users_said said = rc != CURLE_OK ? USERS_UNAVAILABLE
-			       : token        ? token_said(h, status, j, &name)
+			       : token        ? token_said(h, status, j, &name, &c->question->answer.fault)
 					      : password_said(status, j);
 
 	if (token && said == USERS_YES)

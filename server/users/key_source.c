@@ -90,9 +90,7 @@ void key_source_run(struct key_source *k)
 /* False: newer keys might say something else. */
 static bool answer(struct key_source *k, struct ask *q)
 {
-	char *name = k->keys == NULL
-			     ? NULL
-			     : token_check(k->keys, k->options, q->secret.at, &q->answer.grant);
+	char *name = token_check(k->keys, k->options, q->secret.at, &q->answer);
 	bool sure = name != NULL || !token_has_other_key(k->keys, q->secret.at);
 
 	if (sure)
@@ -134,7 +132,7 @@ static void tell(struct key_source *k, CURLcode rc, long status)
 		log_warn("cannot fetch the keys for access tokens",
 			 LOG_STR("url", k->options->keys_url),
 			 LOG_STR("why", rc != CURLE_OK ? curl_why(k->running, rc)
-						       : "it is no JWKS with public keys"),
+						       : "it is no JWKS with public keys; " TOKEN_KEY_KINDS),
 			 LOG_I64("status", status));
 	k->told = true;
 }

@@ -2,6 +2,7 @@
  * we know, or the answer of an introspection. libcjose takes a key only for algorithms of its own
  * kind, so a public key is never taken for the secret of an HMAC. */
 #include "server/users/users_private.h"
+#include "storage/base/base64.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -133,7 +134,7 @@ int token_keys_load(const char *file, struct token_keys **ret, struct buf *why)
 	struct token_keys *k = token_keys_take(span_of(text, bytes), false);
 	g_free(text);
 	if (k == NULL) {
-		buf_printf(why, "%s contains no key: expected a JWK, a JWKS or a public key in PEM",
+		buf_printf(why, "%s contains no key: expected a JWK, a JWKS or a public key in PEM; " TOKEN_KEY_KINDS,
 			   file);
 		return ERR_BAD_INPUT;
 	}
@@ -153,6 +154,28 @@ void token_keys_free(struct token_keys **k)
 
 /* ---- what a token says ---- */
 
+bool token_refuse(struct token_fault *f, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	if (!f->is_final)
+		(void)g_vsnprintf(f->text, sizeof(f->text), format, args);
+	va_end(args);
+	return false;
+}
+
+const char *token_shown(const json_t *value, char ret[static TOKEN_SHOWN_BYTES])
+{
+	const char *text = json_string_value(json_is_array(value) ? json_array_get(value, 0) : value);
+
+	(void)g_strlcpy(ret, text == NULL ? "missing" : text, TOKEN_SHOWN_BYTES);
+	for (char *c = ret; *c != '\0'; c++)
+		if (!g_ascii_isprint(*c))
+			*c = '?';
+	return ret;
+}
+
 /* A string, or one of several; nothing is wanted if it is NULL. */
 static bool has_value(const json_t *claim, const char *wanted)
 {
@@ -168,27 +191,59 @@ static bool has_value(const json_t *claim, const char *wanted)
 	return false;
 }
 
-/* RFC 8693 4.2: separated by blanks. */
-static bool has_scope(const json_t *claims, const char *wanted)
+/* The claim is a list, or a string of words (RFC 8693 4.2). */
+static bool has_word(const json_t *claim, const char *wanted)
 {
-	const char *said = json_string_value(json_object_get(claims, "scope"));
-
-	if (wanted == NULL)
-		return true;
-	char **all = g_strsplit(said == NULL ? "" : said, " ", -1);
+	if (!json_is_string(claim))
+		return has_value(claim, wanted);
+	char **all = g_strsplit(json_string_value(claim), " ", -1);
 	bool has = g_strv_contains((const char *const *)all, wanted);
+
 	g_strfreev(all);
 	return has;
 }
 
-static bool is_valid_now(const json_t *claims)
+bool token_check_issuer(const json_t *issuer, const struct token_rules *rules,
+			struct token_fault *f)
+{
+	char shown[TOKEN_SHOWN_BYTES];
+
+	if (has_value(issuer, rules->issuer))
+		return true;
+	const char *given = json_is_string(issuer) ? json_string_value(issuer) : "";
+	size_t ours = strlen(rules->issuer), theirs = strlen(given), common = MIN(ours, theirs);
+
+	if (strncmp(given, rules->issuer, common) == 0 &&
+	    strcmp((ours < theirs ? given : rules->issuer) + common, "/") == 0)
+		return token_refuse(f, "the issuer (iss) differs by its final slash; %s %s.issuer",
+				    ours < theirs ? "add the slash to" : "remove the slash from",
+				    rules->section);
+	return token_refuse(f, "the issuer (iss) is %s, which differs from %s.issuer",
+			    token_shown(issuer, shown), rules->section);
+}
+
+bool token_check_claims(const json_t *claims, const struct token_rules *rules,
+			struct token_fault *f)
 {
 	const json_t *expires = json_object_get(claims, "exp");
-	const json_t *from = json_object_get(claims, "nbf");
+	const json_t *audience = json_object_get(claims, "aud");
 	double now = (double)clock_real_seconds();
+	char shown[TOKEN_SHOWN_BYTES];
 
-	return (expires == NULL || json_number_value(expires) > now) &&
-	       (from == NULL || json_number_value(from) <= now + CLOCKS_DIFFER_SECONDS);
+	if (expires != NULL && json_number_value(expires) <= now)
+		return token_refuse(f, "the token has expired (exp)");
+	if (json_number_value(json_object_get(claims, "nbf")) > now + CLOCKS_DIFFER_SECONDS)
+		return token_refuse(f, "the token is not valid yet (nbf); compare the clocks");
+	if (!token_check_issuer(json_object_get(claims, "iss"), rules, f))
+		return false;
+	if (!has_value(audience, rules->audience))
+		return token_refuse(f, "the audience (aud) is %s, and must include %s",
+				    token_shown(audience, shown), rules->audience);
+	/* Entra ID and Okta use `scp`. */
+	if (rules->scope != NULL && !has_word(json_object_get(claims, "scope"), rules->scope) &&
+	    !has_word(json_object_get(claims, "scp"), rules->scope))
+		return token_refuse(f, "the token lacks the scope %s (scope or scp)", rules->scope);
+	return true;
 }
 
 /* An address that its owner has only claimed may be anybody's. Services say so in many ways, and
@@ -202,14 +257,36 @@ static bool is_unverified(const json_t *claims, const char *name)
 	       (text == NULL || strcmp(text, "true") != 0);
 }
 
-const char *token_name(const json_t *claims, const struct users_options *o)
+const char *token_account(const json_t *claims, const struct token_rules *rules,
+			  struct token_fault *f)
 {
-	if (!is_valid_now(claims) || !has_scope(claims, o->token_scope) ||
-	    is_unverified(claims, o->token_name) ||
-	    !has_value(json_object_get(claims, "iss"), o->token_issuer) ||
-	    !has_value(json_object_get(claims, "aud"), o->token_audience))
-		return NULL;
-	return json_string_value(json_object_get(claims, o->token_name));
+	const char *name = json_string_value(json_object_get(claims, rules->name));
+
+	if (name == NULL)
+		(void)token_refuse(f,
+				   "the claim %s is missing; have the provider add it, or change "
+				   "%s.account-claim",
+				   rules->name, rules->section);
+	else if (is_unverified(claims, rules->name))
+		(void)token_refuse(f,
+				   "email_verified is not true; if users cannot change their addresses, "
+				   "have the provider send true (in authentik, with a scope mapping), or "
+				   "change %s.account-claim",
+				   rules->section);
+	else
+		return name;
+	return NULL;
+}
+
+const char *token_name(const json_t *claims, const struct users_options *o, struct token_fault *f)
+{
+	const struct token_rules rules = { "oauth", o->token_issuer, o->token_audience,
+					   o->token_scope, o->token_name };
+	const char *name =
+		token_check_claims(claims, &rules, f) ? token_account(claims, &rules, f) : NULL;
+
+	f->is_final = f->is_final || name == NULL;
+	return name;
 }
 
 static uint64_t hash_claim(const json_t *claims, const char *name, uint64_t seed)
@@ -242,6 +319,28 @@ static bool has_id(const struct token_keys *k, const char *id)
 	return false;
 }
 
+/* Returns the token's header for json_decref(), or NULL if it is no JSON Web Token. libcjose does
+ * not import a token whose algorithm it lacks. */
+static json_t *header_of(const char *token)
+{
+	const char *dot = strchr(token, '.');
+	struct buf text = { 0 };
+	json_t *header = NULL;
+
+	if (dot != NULL && dot != token &&
+	    base64url_take(span_of(token, (size_t)(dot - token)), &text) == OK)
+		header = json_loadb(text.at, text.bytes, 0, NULL);
+	buf_free(&text);
+	return header;
+}
+
+static bool is_signed_with(const json_t *header, const char *prefix)
+{
+	const char *algorithm = json_string_value(json_object_get(header, "alg"));
+
+	return algorithm != NULL && g_str_has_prefix(algorithm, prefix);
+}
+
 bool token_has_other_key(const struct token_keys *k, const char *token)
 {
 	cjose_err err;
@@ -249,57 +348,86 @@ bool token_has_other_key(const struct token_keys *k, const char *token)
 
 	if (jws == NULL) /* it is no JSON Web Token */
 		return false;
-	const char *id = cjose_header_get(cjose_jws_get_protected(jws), CJOSE_HDR_KID, &err);
-	bool other = k == NULL || id == NULL || !has_id(k, id);
+	cjose_header_t *header = cjose_jws_get_protected(jws);
+	const char *id = cjose_header_get(header, CJOSE_HDR_KID, &err);
+	bool other = (k == NULL || id == NULL || !has_id(k, id)) &&
+		     !is_signed_with((json_t *)header, "Ed");
 	cjose_jws_release(jws);
 	return other;
 }
 
-/* It has extensions that must be understood (RFC 7515 4.1.11), and here none is. */
-static bool is_extended(cjose_jws_t *jws)
+static void explain_signature(const struct token_keys *k, const json_t *header,
+			      struct token_fault *f)
 {
-	return json_object_get((json_t *)cjose_jws_get_protected(jws), "crit") != NULL;
+	const json_t *algorithm = json_object_get(header, "alg");
+	const char *id = json_string_value(json_object_get(header, "kid"));
+
+	if (!json_is_string(algorithm))
+		(void)token_refuse(f, "the token is not a JSON Web Token");
+	else if (is_signed_with(header, "Ed"))
+		(void)token_refuse(f, "the token is signed with EdDSA, which is not supported; have "
+				      "the provider sign with RS256 or ES256");
+	else if (is_signed_with(header, "HS"))
+		(void)token_refuse(f, "the token is signed with an unknown shared secret (HMAC); have "
+				      "the provider sign with RS256 or ES256");
+	else if (is_signed_with(header, "none"))
+		(void)token_refuse(f, "the token has no signature");
+	else if (k == NULL || (id != NULL && !has_id(k, id)))
+		(void)token_refuse(f, "the signature is from an unknown key (kid)");
+	else
+		(void)token_refuse(f, "the signature matches no known key");
 }
 
-/* One that is for ever is for nobody. */
-static char *name_of_payload(const cjose_jws_t *jws, const struct users_options *o,
-			     struct token_grant *ret_grant)
+/* Returns the token for cjose_jws_release(), or NULL if none of the keys has signed it. */
+static cjose_jws_t *import_verified(const struct token_keys *k, const char *token)
 {
+	cjose_err err;
+
+	for (size_t i = 0; k != NULL && i < k->count; i++) {
+		/* A check that failed leaves its mark, so each key begins anew. */
+		cjose_jws_t *jws = cjose_jws_import(token, strlen(token), &err);
+
+		if (jws == NULL || cjose_jws_verify(jws, k->at[i], &err))
+			return jws;
+		cjose_jws_release(jws);
+	}
+	return NULL;
+}
+
+json_t *token_verify(const struct token_keys *k, const char *token, struct token_fault *f)
+{
+	json_t *header = header_of(token), *claims = NULL;
+	cjose_jws_t *jws = import_verified(k, token);
 	uint8_t *text = NULL;
 	size_t bytes = 0;
 	cjose_err err;
 
-	if (!cjose_jws_get_plaintext(jws, &text, &bytes, &err))
-		return NULL;
-	json_t *claims = json_loadb((const char *)text, bytes, JSON_REJECT_DUPLICATES, NULL);
-	bool ends = json_is_number(json_object_get(claims, "exp"));
-	char *name = ends ? g_strdup(token_name(claims, o)) : NULL;
-	*ret_grant = token_grant_of(claims);
-	json_decref(claims);
-	return name;
+	if (jws == NULL || header == NULL)
+		explain_signature(k, header, f);
+	else if (json_object_get(header, "crit") != NULL) /* RFC 7515 4.1.11 */
+		(void)token_refuse(f, "the token requires an unsupported extension (crit)");
+	else if (!cjose_jws_get_plaintext(jws, &text, &bytes, &err) ||
+		 (claims = json_loadb((const char *)text, bytes, JSON_REJECT_DUPLICATES, NULL)) == NULL)
+		(void)token_refuse(f, "the token's claims are not valid JSON");
+	if (claims != NULL && !json_is_number(json_object_get(claims, "exp"))) {
+		(void)token_refuse(f, "the token has no time of expiry (exp)");
+		json_decref(g_steal_pointer(&claims));
+	}
+	cjose_jws_release(jws);
+	json_decref(header);
+	return claims;
 }
 
 char *token_check(const struct token_keys *k, const struct users_options *o, const char *token,
-		  struct token_grant *ret_grant)
+		  struct users_answer *ret)
 {
-	cjose_err err;
-	bool right = false;
+	json_t *claims = token_verify(k, token, &ret->fault);
 
-	for (size_t i = 0; !right && i < k->count; i++) {
-		/* A check that failed leaves its mark, so each key begins anew. */
-		cjose_jws_t *jws = cjose_jws_import(token, strlen(token), &err);
-		char *name = NULL;
+	if (claims == NULL)
+		return NULL;
+	char *name = g_strdup(token_name(claims, o, &ret->fault));
 
-		if (jws == NULL || is_extended(jws)) {
-			cjose_jws_release(jws);
-			return NULL;
-		}
-		right = cjose_jws_verify(jws, k->at[i], &err);
-		if (right)
-			name = name_of_payload(jws, o, ret_grant);
-		cjose_jws_release(jws);
-		if (right)
-			return name;
-	}
-	return NULL;
+	ret->grant = token_grant_of(claims);
+	json_decref(claims);
+	return name;
 }

@@ -352,7 +352,7 @@ static void start(struct users *u, struct ask *q, enum source s)
 	case SOURCE_HTTP: http_source_start(u->http, q); return;
 	case SOURCE_KEYS_URL: key_source_start(u->key_source, q); return;
 	case SOURCE_KEYS:
-		name = token_check(u->keys, &u->options, q->secret.at, &q->answer.grant);
+		name = token_check(u->keys, &u->options, q->secret.at, &q->answer);
 		users_answer(u, q, name == NULL ? USERS_NO : USERS_YES, name);
 		g_free(name);
 		return;

@@ -13,6 +13,7 @@
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
 #include "storage/base/fair.h"
+#include "storage/base/limits.h"
 #include "storage/base/loop.h"
 #include "storage/base/metrics.h"
 #include "storage/base/quota.h"
@@ -70,6 +71,12 @@ struct token_grant {
 	int64_t issued;   /* unix seconds; 0: unknown */
 };
 
+/* The check that a token has failed, and the remedy if there is one. */
+struct token_fault {
+	char text[ACTIVITY_TEXT_MAX_BYTES];
+	bool is_final; /* the token is authentic, so the reason of a later source tells less */
+};
+
 struct users_answer {
 	enum users_said said;
 	const char *account; /* how it is called there */
@@ -78,6 +85,7 @@ struct users_answer {
 	bool guessed;        /* UNAVAILABLE, and lately another password was right */
 	struct quota quota;  /* with YES, if it was requested; as from userdb_quota_parse() */
 	struct token_grant grant; /* with YES for a token */
+	struct token_fault fault; /* with NO for a token */
 	char *const *groups; /* with the quota; ends with NULL; NULL: the server assigns none */
 	bool is_cached;      /* with YES; a late answer from the cache has no groups */
 	bool is_late;        /* the timeout has ended the wait */

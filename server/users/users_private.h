@@ -113,6 +113,8 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc);
  * may be NULL. */
 void http_prepare(CURL *easy, const char *url, const char *ca, uint64_t timeout_ms,
 		  struct buf *answer);
+/* Authenticates the transfer as an OAuth client. `secret` may be NULL. */
+void http_set_client(CURL *easy, const char *client, const char *secret);
 
 /* ---- key_source.c: keys for tokens, from a URL ---- */
 
@@ -139,12 +141,38 @@ struct token_keys *token_keys_take(struct span text, bool published);
 void token_keys_free(struct token_keys **k);
 /* May the token be signed with a key that is none of these? `k`: NULL, if there are none. */
 bool token_has_other_key(const struct token_keys *k, const char *token);
-/* A JSON Web Token, signed with one of the keys: whose is it? g_free(). NULL: nobody's. */
+
+#define TOKEN_KEY_KINDS "keys must be RSA or ECDSA, since EdDSA is not supported"
+enum { TOKEN_SHOWN_BYTES = 120 };
+
+/* What the claims must contain. A NULL issuer, audience or scope is not checked. */
+struct token_rules {
+	const char *section; /* of the options, for the remedies */
+	const char *issuer, *audience, *scope;
+	const char *name; /* of the claim that names the account */
+};
+
+/* Records the reason unless `f` is final, and returns false. The functions below call it whenever
+ * they return false or NULL. */
+bool token_refuse(struct token_fault *f, const char *format, ...) G_GNUC_PRINTF(2, 3);
+/* Writes the string, or the first of a list, as printable ASCII for a reason. Returns `ret`. */
+const char *token_shown(const json_t *value, char ret[static TOKEN_SHOWN_BYTES]);
+/* Returns the claims for json_decref(), if one of the keys has signed them and they have a time of
+ * expiry. `k` may be NULL. */
+json_t *token_verify(const struct token_keys *k, const char *token, struct token_fault *f);
+bool token_check_issuer(const json_t *issuer, const struct token_rules *rules,
+			struct token_fault *f);
+/* Checks the times, the issuer, the audience and the scope. */
+bool token_check_claims(const json_t *claims, const struct token_rules *rules,
+			struct token_fault *f);
+/* Returns the name of the account, which points into `claims`. */
+const char *token_account(const json_t *claims, const struct token_rules *rules,
+			  struct token_fault *f);
+/* Does both for an access token, whose claims are verified or come from an introspection. */
+const char *token_name(const json_t *claims, const struct users_options *o, struct token_fault *f);
+/* Verifies an access token, and returns its account for g_free(). Sets the grant or the fault. */
 char *token_check(const struct token_keys *k, const struct users_options *o, const char *token,
-		  struct token_grant *ret_grant);
+		  struct users_answer *ret);
 struct token_grant token_grant_of(const json_t *claims);
-/* What is said of a token, there or by introspection: the account that it is for, valid as long as
- * `claims`. NULL: it is not for us, or not any more. */
-const char *token_name(const json_t *claims, const struct users_options *o);
 
 #endif

@@ -60,7 +60,7 @@ END_TEST
 /* ---- JSON Web Tokens ---- */
 
 static struct token_keys *keys;
-static struct token_grant grant;
+static struct users_answer answer;
 static cjose_jwk_t *signer, *stranger, *public_as_secret;
 static const struct users_options options = { .token_issuer = "https://login.example",
 					      .token_audience = "mail",
@@ -137,7 +137,8 @@ static const char *owner(const cjose_jwk_t *key, const char *alg, const char *cl
 	cjose_jws_t *jws = cjose_jws_sign(key, header, (const uint8_t *)text, (size_t)n, &err);
 	ck_assert_ptr_nonnull(jws);
 	ck_assert(cjose_jws_export(jws, &token, &err));
-	char *found = token_check(keys, &options, token, &grant);
+	answer.fault.is_final = false;
+	char *found = token_check(keys, &options, token, &answer);
 	(void)snprintf(name, sizeof(name), "%s", found == NULL ? "" : found);
 	free(found);
 	cjose_jws_release(jws);
@@ -188,10 +189,10 @@ START_TEST(no_tokens)
 	/* {"alg":"none"}.{"email":"joe@x","exp":9999999999}. */
 	ck_assert_ptr_null(token_check(
 		keys, &options,
-		"eyJhbGciOiJub25lIn0.eyJlbWFpbCI6ImpvZUB4IiwiZXhwIjo5OTk5OTk5OTk5fQ.", &grant));
-	ck_assert_ptr_null(token_check(keys, &options, "", &grant));
-	ck_assert_ptr_null(token_check(keys, &options, "a.b.c", &grant));
-	ck_assert_ptr_null(token_check(keys, &options, "opaque", &grant));
+		"eyJhbGciOiJub25lIn0.eyJlbWFpbCI6ImpvZUB4IiwiZXhwIjo5OTk5OTk5OTk5fQ.", &answer));
+	ck_assert_ptr_null(token_check(keys, &options, "", &answer));
+	ck_assert_ptr_null(token_check(keys, &options, "a.b.c", &answer));
+	ck_assert_ptr_null(token_check(keys, &options, "opaque", &answer));
 }
 END_TEST
 
