@@ -327,7 +327,7 @@ room(server/admin/routes USES server/standby replication/standby
 	server/sieve server/push server/jmap/send storage/change storage/erase server/addresses
 	server/sending)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
-	storage/change server/front server/auth server/config server/autoconfig)
+	storage/change server/front server/auth server/config server/autoconfig server/users)
 include(server/console/files.cmake)
 room(server/status USES storage/bodies server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport

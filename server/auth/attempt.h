@@ -21,8 +21,10 @@ struct auth_attempt {
 	const char *mechanism;     /* for the log */
 	bool imports;              /* by a secret of import_secret.h, which was right */
 	struct import_grant grant; /* of that secret */
-	bool has_ticket;    /* `who` holds the id and the credentials that the ticket states */
-	bool login_command; /* what is malformed is just a wrong name or password */
+	bool has_ticket; /* `who` holds the id and the credentials that the ticket states */
+	const struct auth_provider_user
+		*provider_user; /* NULL unless it is auth_provider_login() */
+	bool login_command;     /* what is malformed is just a wrong name or password */
 
 	/* The loop's. */
 	enum attempt_state state;
@@ -73,10 +75,10 @@ struct auth_attempt {
 	bool guessed;             /* it does not answer, but most likely this is wrong */
 	char *why;                /* it is blocked or has expired */
 	bool is_there;            /* an account is called so */
-	const char *cause; /* for the operator, where the outcome does not say it; a constant */
-	bool blocked_here; /* by the account's row, wherever it comes from */
-	char *refusal;     /* why nobody may enter the account from here; NULL: he may */
-	char *detail; /* for the operator: the check that a token has failed, or NULL */
+	const char *cause;     /* for the operator, where the outcome does not say it; a constant */
+	bool blocked_here;     /* by the account's row, wherever it comes from */
+	char *refusal;         /* why nobody may enter the account from here; NULL: he may */
+	char *detail;          /* for the operator: the check that a token has failed, or NULL */
 	bool is_token_refused; /* the row is read only to record that for the account */
 	const char *scram_cause; /* replaces the cause "password"; NULL: none */
 	Tm__LoginScope scope;    /* of the row that was read last */

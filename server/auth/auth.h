@@ -173,6 +173,24 @@ struct auth_attempt *auth_start(struct auth *a, const struct auth_peer *p, struc
 struct auth_attempt *auth_ticket_login(struct auth *a, const struct auth_peer *p,
 				       const struct auth_account *ticket,
 				       const struct auth_owner *owner);
+/* A user whom an OpenID Connect provider has vouched for. */
+struct auth_provider_user {
+	const char *name; /* normalized */
+	const char *issuer, *subject;
+	int64_t authenticated; /* unix seconds */
+};
+
+#define AUTH_NOT_LINKED \
+	"this account must be linked to the identity provider first; sign in with its password " \
+	"and link it there, or ask an operator"
+
+/* Logs in to the account of that name, as an access token does. The outcome is AUTH_NOT_ALLOWED if
+ * the account's link excludes the user (storage/change/provider_link.h), and AUTH_EXPIRED if it was
+ * secured after the user authenticated. The caller has the leader make or confirm the link.
+ * `user` must stay valid until the attempt has ended. */
+struct auth_attempt *auth_provider_login(struct auth *a, const struct auth_peer *p,
+					 const struct auth_provider_user *user,
+					 const struct auth_owner *owner);
 /* The line that answered a challenge, without CRLF; AUTH_MALFORMED above AUTH_LINE_MAX_BYTES. */
 void auth_respond(struct auth_attempt *t, struct span line);
 /* The connection is gone: no done(). Accepts NULL, leaves NULL. */

@@ -21,6 +21,7 @@
 #include "storage/change/account.h"
 #include "storage/change/ended_sessions.h"
 #include "storage/change/logins.h"
+#include "storage/change/provider_link.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -345,15 +346,15 @@ static void finish_restricted(struct auth_attempt *t)
 	attempt_finish(t, AUTH_BLOCKED);
 }
 
-/* With a second factor, the console takes only the main password, and mail protocols take only
- * application passwords and tokens. Enabling it has made all earlier tickets invalid. Returns false
- * after finishing the attempt. */
+/* With a second factor, the console takes only the main password or its provider, and mail
+ * protocols take only application passwords and tokens. Enabling it has made all earlier tickets
+ * invalid. Returns false after finishing the attempt. */
 static bool check_credential_kind(struct auth_attempt *t)
 {
 	bool is_for_mail = t->credential.kind == TM__CREDENTIAL__KIND__APP_PASSWORD ||
 			   t->credential.kind == TM__CREDENTIAL__KIND__TOKEN;
 
-	if (!t->who.has_second_factor || t->has_ticket ||
+	if (!t->who.has_second_factor || t->has_ticket || t->provider_user != NULL ||
 	    is_for_mail != t->peer.checks_second_factor)
 		return true;
 	t->cause = is_for_mail ? "needs-main-password" : "needs-app-password";
@@ -504,6 +505,30 @@ static bool ask_again_if_secured(struct auth_attempt *t, const Tm__AccountRow *r
 	return true;
 }
 
+/* Returns false after finishing the attempt. The operator needs the subject to make a link. */
+static bool check_provider_link(struct auth_attempt *t, const Tm__AccountRow *row)
+{
+	const struct auth_provider_user *u = t->provider_user;
+	enum link_state state = provider_link_state(row, u->issuer, u->subject);
+	bool is_excluded = state == LINK_DIFFERS || state == LINK_MISSING;
+
+	if (!is_excluded && (row->secured == 0 || u->authenticated > row->secured))
+		return true;
+	t->cause = "provider";
+	if (is_excluded) {
+		t->why = g_strdup(state == LINK_MISSING ? AUTH_NOT_LINKED
+							: "this account is linked to another user "
+							  "of the identity provider");
+		t->detail =
+			g_strdup_printf("the account is not linked to the subject %s", u->subject);
+	} else {
+		t->why = g_strdup(
+			"the account was secured after the sign-in at the identity provider");
+	}
+	attempt_finish(t, is_excluded ? AUTH_NOT_ALLOWED : AUTH_EXPIRED);
+	return false;
+}
+
 static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	if (row == NULL && t->not_here) {
@@ -534,6 +559,8 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		t->master_scope = t->scope;
 	}
 	take_who(t, row);
+	if (t->provider_user != NULL && !check_provider_link(t, row))
+		return;
 	if (t->acts_for.bytes != 0) {
 		log_info("a master user logs in", LOG_SESSION(t->peer.session),
 			 LOG_SPAN("master", attempt_name(t)), LOG_STR("account", t->acts_for.at),

@@ -414,6 +414,8 @@ static void process(struct auth_attempt *t)
 		attempt_finish(t, t->fate);
 	else if (t->imports || t->has_ticket) /* both are bound to the stored name */
 		attempt_read_row(t, t->name.at);
+	else if (t->provider_user != NULL)
+		attempt_find_entered(t);
 	else if (t->state == LAST_CLIENT)
 		t->input.bytes == 0 ? attempt_enter(t) : attempt_finish(t, AUTH_MALFORMED);
 	else if (t->state == REFUSED)
@@ -624,6 +626,19 @@ struct auth_attempt *auth_ticket_login(struct auth *a, const struct auth_peer *p
 	t->who.credentials = ticket->credentials;
 	buf_put_span(&t->name, ticket->name);
 	buf_putc(&t->name, '\0');
+	queue(t);
+	return t;
+}
+
+struct auth_attempt *auth_provider_login(struct auth *a, const struct auth_peer *p,
+					 const struct auth_provider_user *user,
+					 const struct auth_owner *owner)
+{
+	struct auth_attempt *t = attempt_new(a, p, owner, "openid");
+
+	t->provider_user = user;
+	t->credential.kind = TM__CREDENTIAL__KIND__TOKEN;
+	buf_put(&t->name, user->name, strlen(user->name) + 1);
 	queue(t);
 	return t;
 }

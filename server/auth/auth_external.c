@@ -119,8 +119,10 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 	case USERS_NO: break;
 	}
 	if (sasl_takes_tokens(t->sasl)) {
-		attempt_refuse_token(t, a->said == USERS_NO ? a->fault.text
-			: "the token names another account than the client does (oauth.account-claim)");
+		attempt_refuse_token(t, a->said == USERS_NO
+						? a->fault.text
+						: "the token names another account than the client "
+						  "does (oauth.account-claim)");
 		return;
 	}
 	t->cause = certain_failure(t);

@@ -152,6 +152,10 @@ struct config {
 		const char *issuer, *audience, *scope, *claim;
 	} oauth;
 
+	struct { /* the console's identity provider; without an issuer there is none */
+		const char *issuer, *client, *secret_file, *ca, *scope, *claim, *name;
+	} openid;
+
 	struct {               /* what happened to people's mail */
 		uint64_t days; /* 0: nothing is remembered */
 		bool subjects;

@@ -190,6 +190,9 @@ void config_check_together(struct config_reader *r)
 			r, "managesieve.listen", "sieve.enabled",
 			"requires sieve.enabled: true, so that uploaded scripts can be validated");
 	check_ldap(r);
+	if ((c->openid.issuer == NULL) != (c->openid.client == NULL))
+		tell_pair(r, "openid.issuer", "openid.client-id",
+			  "must be set together with openid.client-id");
 	if (c->users.create && c->users.dovecot == NULL && c->users.http == NULL &&
 	    c->ldap.servers.count == 0 && c->oauth.url == NULL && c->oauth.keys == NULL &&
 	    c->oauth.keys_url == NULL)

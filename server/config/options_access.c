@@ -107,7 +107,8 @@ static const struct option rows[] = {
 	{ "auth.notify-owner", OPTION_BOOL, AT(auth.notify_owner), .preset = "false",
 	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Store a message in an account's INBOX when it gets a new forwarding address, "
-		 "application password or second factor, and when staff resets its password or "
+		 "application password, second factor or explicit link to an identity provider, "
+		 "and when staff resets its password or "
 		 "removes its second factor." },
 	{ "auth.failure-delay", OPTION_DURATION, AT(auth.failure_delay_ms), .max = 60000,
 	  .preset = "1s", .reloadable = true,
@@ -204,11 +205,35 @@ static const struct option rows[] = {
 	  .doc = "The audience (aud) that tokens must have. If this is not set, tokens that were "
 		 "issued for other applications are also accepted." },
 	{ "oauth.scope", OPTION_STRING, AT(oauth.scope), .max = 1000, .example = "mail",
-	  .doc = "A scope that tokens must have." },
+	  .doc = "A scope that tokens must have, in the claim scope or scp." },
 	{ "oauth.account-claim", OPTION_STRING, AT(oauth.claim), .max = 100, .preset = "email",
 	  .doc = "The token claim that contains the account name, such as email, username, "
 		 "preferred_username or sub. An email that the token marks as unverified "
 		 "(email_verified: false) is not accepted." },
+	{ "openid.issuer", OPTION_STRING, AT(openid.issuer), .max = 1000,
+	  .example = "https://login.example.org", .flaw = option_service_flaw,
+	  .allowed = SERVICE_ALLOWED,
+	  .doc = "The issuer of an OpenID Connect provider through which users can sign in to the "
+		 "web console. Its endpoints and keys are discovered." },
+	{ "openid.client-id", OPTION_STRING, AT(openid.client), .max = 1000,
+	  .example = "tidemark-console",
+	  .doc = "The console's client ID at that provider, which ID tokens must have as their "
+		 "audience." },
+	{ "openid.client-secret-file", OPTION_STRING, AT(openid.secret_file),
+	  .example = "/etc/tidemark/openid.secret",
+	  .doc = "A file whose first line is the client secret. Omit it for a public client." },
+	{ "openid.ca", OPTION_STRING, AT(openid.ca), .example = "/etc/tidemark/openid.pem",
+	  .doc = "CA certificates for the provider, in PEM. Defaults to the system's CA "
+		 "certificates." },
+	{ "openid.scope", OPTION_STRING, AT(openid.scope), .max = 1000, .preset = "email profile",
+	  .doc = "The scopes that the console requests in addition to openid." },
+	{ "openid.account-claim", OPTION_STRING, AT(openid.claim), .min = 1, .max = 100,
+	  .preset = "email",
+	  .doc = "The claim that contains the account name. Users must not be able to change it. "
+		 "An email that the provider marks as unverified is not accepted." },
+	{ "openid.name", OPTION_STRING, AT(openid.name), .min = 1, .max = 60,
+	  .preset = "single sign-on", .reloadable = true,
+	  .doc = "The provider's name on the console's buttons, after \"Sign in with\"." },
 	{ "limits.connections", OPTION_NUMBER, AT(limits.connections), .min = 1, .max = 10000000,
 	  .preset = "20000", .reloadable = true,
 	  .doc = "Maximum number of concurrent connections, of all services together." },

@@ -1,6 +1,7 @@
 /* admission.c: finds the user of a request, and checks the user's rights (WC2).
  *
- *	VISIT_NEW         a password, a token or a cookie is checked, which may suspend the request
+ *	VISIT_NEW         a password, a provider's response, a token or a cookie is checked, which
+ *	                  may suspend the request
  *	VISIT_IDENTIFIED  the result of that check becomes r->user
  *	VISIT_ADMITTED    the request is routed, again after each suspension */
 #include "server/admin/dispatch.h"
@@ -51,6 +52,21 @@ static void check_token(struct account_routes *routes, struct request *r, struct
 	}
 }
 
+static void begin_provider_sign_in(struct account_routes *routes, struct request *r)
+{
+	if (take_sign_in_slot(r, ""))
+		session_begin_provider(routes, r);
+}
+
+/* This runs again once the provider has answered. */
+static void check_provider_response(struct account_routes *routes, struct request *r)
+{
+	const struct visit *v = r->gate_state;
+
+	if ((v->slot != NULL || take_sign_in_slot(r, "")) && flow_redeem(routes, r, FLOW_SIGN_IN))
+		console_log_in(routes, r, v->flow.name, NULL);
+}
+
 static void check_sign_in(struct account_routes *routes, struct request *r)
 {
 	json_t *body = request_body(r);
@@ -58,6 +74,8 @@ static void check_sign_in(struct account_routes *routes, struct request *r)
 
 	if (json_unpack(body, "{s:s !}", "token", &token) == 0)
 		check_token(routes, r, span_str(token));
+	else if (json_object_get(body, "flow_token") != NULL)
+		check_provider_response(routes, r);
 	else if (json_unpack(body, "{s:s, s:s, s?s !}", "name", &name, "password", &password,
 			     "code", &code) != 0)
 		request_error(r, HTTP_BAD_REQUEST,
@@ -73,12 +91,15 @@ static void identify(struct account_routes *routes, struct request *r, const cha
 	struct visit *v = r->gate_state;
 	const struct operation *o = dispatch_operation(r, method);
 
+	v->stage = VISIT_IDENTIFIED;
 	v->signs_in = o != NULL && o->run == session_post;
 	v->login.outcome = AUTH_CANCELLED; /* until a login has ended */
 	if (v->signs_in)
 		check_sign_in(routes, r);
 	else if (o != NULL && o->run == session_delete)
 		session_delete(routes, r);
+	else if (o != NULL && o->run == session_begin_provider)
+		begin_provider_sign_in(routes, r);
 	else if (access_bearer(r).bytes > 0)
 		check_token(routes, r, access_bearer(r));
 	else if (!cookie_read(r))
@@ -126,6 +147,27 @@ static void accept_password(struct request *r)
 	}
 }
 
+static void accept_provider_user(struct request *r)
+{
+	struct visit *v = r->gate_state;
+	const struct console_login *l = &v->login;
+
+	if (l->outcome == AUTH_DONE) {
+		v->session.by_provider = true;
+		v->session.cannot_send = l->cannot_send;
+		take_role(r);
+	} else if (l->outcome == AUTH_EXPIRED) {
+		request_json(r, HTTP_UNAUTHORIZED,
+			     json_pack("{s:s, s:b}", "error", l->why, "fresh_required", true));
+	} else {
+		char *unknown = g_strdup_printf("there is no account for %s", v->flow.name);
+
+		console_refuse_login(r, HTTP_UNAUTHORIZED,
+				     l->outcome == AUTH_NOT_ALLOWED ? l->why : unknown);
+		g_free(unknown);
+	}
+}
+
 static void accept_ticket(struct request *r)
 {
 	const struct visit *v = r->gate_state;
@@ -133,7 +175,8 @@ static void accept_ticket(struct request *r)
 	if (v->login.outcome == AUTH_UNAVAILABLE)
 		console_refuse_login(r, HTTP_UNAUTHORIZED, session_ended);
 	else if (v->login.outcome != AUTH_DONE ||
-		 v->login.access_version != v->session.access_version)
+		 v->login.access_version != v->session.access_version ||
+		 (v->session.by_provider && v->console->options.openid.issuer == NULL))
 		request_error(r, HTTP_UNAUTHORIZED, session_ended);
 	else
 		take_role(r);
@@ -143,7 +186,9 @@ static void accept_user(struct request *r)
 {
 	const struct visit *v = r->gate_state;
 
-	if (v->login.outcome != AUTH_CANCELLED)
+	if (v->flow.id != 0)
+		accept_provider_user(r);
+	else if (v->login.outcome != AUTH_CANCELLED)
 		(v->signs_in ? accept_password : accept_ticket)(r);
 	else if (r->user.right == ADMIN_NOTHING)
 		access_refuse(v->access, r, HTTP_UNAUTHORIZED,
@@ -160,12 +205,12 @@ bool console_admit(struct account_routes *routes, struct request *r, const char 
 		request_error(r, HTTP_CONTENT_TOO_LARGE, "request body too large");
 	else if (r->bad_path)
 		request_error(r, HTTP_NOT_FOUND, "not found");
+	else if (v->flow.refusal != 0)
+		access_refuse(v->access, r, v->flow.refusal, v->flow.fault.text);
 	else if (!v->is_api)
 		console_file_route(r, method);
 	else if (v->stage == VISIT_NEW)
 		identify(routes, r, method);
-	if (v->stage == VISIT_NEW)
-		v->stage = VISIT_IDENTIFIED;
 	if (r->suspended || r->status != 0)
 		return false;
 	if (v->stage == VISIT_IDENTIFIED)

@@ -1,5 +1,6 @@
-/* brand_file.c: /brand.json, from which pages/brand.js takes the options `brand`. The logo is a
- * data URL in it, so that an SVG file can only be an image, and never a document of this origin. */
+/* brand_file.c: /brand.json, from which pages/brand.js takes the options `brand` and `openid.name`.
+ * The logo is a data URL in it, so that an SVG file can only be an image, and never a document of
+ * this origin. */
 #include "server/config/brand.h"
 #include "server/console/console_private.h"
 
@@ -29,7 +30,8 @@ void console_answer_brand(struct request *r)
 	const struct config *c = console_config(v->console);
 
 	request_json(r, HTTP_OK,
-		     json_pack("{s:s?, s:o?, s:s?, s:s?}", "name", c->brand.name, "logo",
-			       logo_json(c), "color", c->brand.color, "help_url",
-			       c->brand.help_url));
+		     json_pack("{s:s?, s:o?, s:s?, s:s?, s:s*}", "name", c->brand.name, "logo",
+			       logo_json(c), "color", c->brand.color, "help_url", c->brand.help_url,
+			       "provider",
+			       console_has_provider(v->console) ? c->openid.name : NULL));
 }

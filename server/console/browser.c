@@ -103,6 +103,19 @@ static bool is_cross_site(const struct request *r, const struct config *c)
 	       (origin_host == NULL || !url_has_host(c->console.url, origin_host + strlen("://")));
 }
 
+/* browser_check() has accepted the Origin, which browsers send with every change. */
+bool browser_start_page(const struct request *r, char ret[static START_PAGE_BYTES])
+{
+	const struct visit *v = r->gate_state;
+	const char *origin = request_header(r, "Origin"), *host = request_header(r, "Host");
+	int bytes = origin != NULL ? g_snprintf(ret, START_PAGE_BYTES, "%s/", origin)
+				   : g_snprintf(ret, START_PAGE_BYTES, "http%s://%s/",
+						v->is_https ? "s" : "", host == NULL ? "" : host);
+
+	return bytes < START_PAGE_BYTES &&
+	       g_regex_match_simple("^https?://[][A-Za-z0-9_.:-]+/\\z", ret, 0, 0);
+}
+
 void browser_check(struct request *r, const char *method)
 {
 	const struct visit *v = r->gate_state;

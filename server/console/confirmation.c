@@ -1,10 +1,48 @@
 /* confirmation.c: users give their password again before they change their credentials, so that a
  * stolen cookie gives no lasting access. The password is checked by a login, which throttles and
- * logs guesses. */
+ * logs guesses.
+ *
+ * Users who came through the identity provider authenticate there again, and get a confirmation to
+ * send in place of the password. It is sealed for their session, and stays out of the cookie. */
+#include "server/admin/reports/admin_json.h"
 #include "server/admin/routes/app_password_routes.h"
 #include "server/console/console_private.h"
 #include "server/console/console_routes.h"
+#include "storage/base/clock.h"
 #include "storage/base/wipe.h"
+
+enum { CONFIRMATION_SECONDS = 600 };
+
+#define CONFIRMATION_SEAL   "console confirmation key"
+#define CONFIRMATION_PREFIX "confirmed-by-provider:"
+
+void console_answer_confirmation(struct request *r)
+{
+	const struct visit *v = r->gate_state;
+	json_t *sealed = console_seal_json(
+		v, CONFIRMATION_SEAL,
+		json_pack("{s:I, s:I}", "session", (json_int_t)v->session.id, "expires",
+			  (json_int_t)clock_real_seconds() + CONFIRMATION_SECONDS));
+
+	request_json(r, HTTP_OK,
+		     json_pack("{s:s+, s:i}", "confirmation", CONFIRMATION_PREFIX,
+			       json_string_value(sealed), "seconds", CONFIRMATION_SECONDS));
+	json_decref(sealed);
+}
+
+static bool check_confirmation(struct request *r, const char *sealed)
+{
+	struct visit *v = r->gate_state;
+	json_t *j = console_unseal(v, CONFIRMATION_SEAL, span_str(sealed));
+
+	v->is_confirmed = clock_real_seconds() < admin_json_number(j, "expires") &&
+			  (uint64_t)admin_json_number(j, "session") == v->session.id;
+	if (!v->is_confirmed)
+		access_refuse(v->access, r, HTTP_FORBIDDEN,
+			      "the confirmation has expired; cancel, and start again");
+	json_decref(j);
+	return v->is_confirmed;
+}
 
 bool console_confirm_password(struct account_routes *routes, struct request *r,
 			      const char *password, const char *if_wrong)
@@ -12,6 +50,8 @@ bool console_confirm_password(struct account_routes *routes, struct request *r,
 	struct visit *v = r->gate_state;
 	const struct console_login *l = &v->login;
 
+	if (g_str_has_prefix(password, CONFIRMATION_PREFIX))
+		return check_confirmation(r, password + strlen(CONFIRMATION_PREFIX));
 	if (!v->checks_password) {
 		v->checks_password = true;
 		console_log_in(routes, r, l->name, password);

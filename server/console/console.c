@@ -1,6 +1,7 @@
 #include "server/console/console_private.h"
 #include "server/front/front.h"
 #include "storage/base/clock.h"
+#include "storage/base/err.h"
 #include "storage/base/file.h"
 
 #include <openssl/crypto.h>
@@ -9,6 +10,8 @@
 enum {
 	ENDED_SESSIONS_MAX = 500000,
 	USER_REQUESTS_MAX = 16,
+	PROVIDER_THREADS = 8,
+	PROVIDER_CALLS_MAX = 256,
 };
 
 /* All lanes together stay below CONSOLE_CONNECTIONS_SPARE. A page sends several requests. */
@@ -91,6 +94,7 @@ bool console_take_slot(struct request *r, struct fair_key client)
 	struct visit *v = r->gate_state;
 	struct console *c = v->console;
 
+	v->slot_key = client;
 	pthread_mutex_lock(&c->lock);
 	v->slot = fair_claim(c->slots, client, 1);
 	pthread_mutex_unlock(&c->lock);
@@ -157,11 +161,19 @@ static void on_loop_end(struct loop *loop, void *console)
 	console_cancel_sign_outs(console);
 }
 
-struct console *console_new(const struct console_options *o)
+int console_open(const struct console_options *o, struct console **ret)
 {
+	struct workpool *provider_calls = NULL;
+	int rc = o->openid.issuer == NULL ? OK
+					  : workpool_open("openid", PROVIDER_THREADS,
+							  PROVIDER_CALLS_MAX, &provider_calls);
+
+	if (rc != OK)
+		return rc;
 	struct console *c = g_new0(struct console, 1);
 
 	c->options = *o;
+	c->provider_calls = provider_calls;
 	c->gate =
 		(struct admin_gate){ c, begin_visit, console_admit, add_visit_headers, end_visit };
 	pthread_mutex_init(&c->lock, NULL);
@@ -175,7 +187,8 @@ struct console *console_new(const struct console_options *o)
 	c->slots = fair_new(&slot_limits);
 	fair_measure(c->slots, o->metrics, "console");
 	loop_on_stop(front_loop(o->front), on_loop_end, c);
-	return c;
+	*ret = c;
+	return OK;
 }
 
 const struct admin_gate *console_gate(const struct console *c)
@@ -192,6 +205,8 @@ void console_stop(struct console *c)
 {
 	if (c == NULL)
 		return;
+	atomic_store(&c->is_stopping, true);
+	workpool_close(&c->provider_calls);
 	c->stop.deliver = stop_on_loop;
 	inbox_force_one(loop_inbox(front_loop(c->options.front)), &c->stop);
 }

@@ -4,7 +4,8 @@
  * and below /api the admin API and its own routes:
  *
  *	browser.c (Host, cross-site checks) -> files.c, or
- *	admission.c (cookie.c, login.c) -> session_routes.c, me_routes.c, or the admin API
+ *	admission.c (cookie.c, login.c, provider_flow.c) ->
+ *	session_routes.c, me_routes.c, or the admin API
  *
  *   WC1  A session is an encrypted cookie that every node can open. Nodes store no sessions.
  *   WC2  A cookie grants nothing by itself. Each request checks its token again, or logs in to its
@@ -18,6 +19,8 @@
  *        only remember sign-outs. So a node refuses such cookies from before its start. */
 #ifndef SERVER_CONSOLE_CONSOLE_H
 #define SERVER_CONSOLE_CONSOLE_H
+
+#include "server/users/openid.h"
 
 #include <stdint.h>
 
@@ -34,10 +37,11 @@ struct console_options {
 	struct metrics *metrics;
 	uint32_t node;
 	const char *data; /* the data directory; NULL if the node has no console listener */
+	struct openid_options openid;
 };
 
-/* Thread: main, for these four. */
-struct console *console_new(const struct console_options *o);
+/* Thread: main, for these four. The first fails if threads cannot be started. */
+int console_open(const struct console_options *o, struct console **ret);
 const struct admin_gate *console_gate(const struct console *c);
 /* Cancels the logins. Call it after the listeners are closed and before the loops end. Accepts
  * NULL. */

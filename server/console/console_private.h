@@ -9,6 +9,8 @@
 #include "server/console/console.h"
 #include "storage/base/fair.h"
 #include "storage/base/inbox.h"
+#include "storage/base/workpool.h"
+#include "storage/change/provider_link.h"
 #include "storage/change/second_factor.h"
 
 #include <glib.h>
@@ -18,7 +20,9 @@ struct console {
 	/* Fixed. */
 	struct console_options options;
 	struct admin_gate gate;
-	char *sessions_file; /* WC4; NULL: there is none */
+	char *sessions_file;             /* WC4; NULL: there is none */
+	struct workpool *provider_calls; /* NULL: there is no identity provider */
+	_Atomic bool is_stopping;
 
 	/* The loop's. */
 	GQueue logins, sign_outs;
@@ -42,7 +46,7 @@ struct console_session {
 	char key[ACCOUNT_NAME_MAX_BYTES + 1];  /* of the account */
 	char token[ADMIN_TOKEN_MAX_BYTES + 1]; /* empty for an account */
 	uint64_t account, credentials, access_version;
-	bool by_app_password, cannot_send;
+	bool by_app_password, by_provider, cannot_send;
 };
 
 /* A copy of struct auth_account. */
@@ -53,6 +57,28 @@ struct console_login {
 	uint64_t account, credentials, access_version;
 	unsigned role;
 	bool has_password, has_second_factor, by_app_password, by_master, cannot_send;
+};
+
+enum flow_purpose { FLOW_SIGN_IN, FLOW_CONFIRM, FLOW_LINK };
+enum { START_PAGE_BYTES = 300 };
+
+/* An authorization request to the identity provider (provider_flow.c). */
+struct provider_flow {
+	uint64_t id; /* 0: the request has none */
+	int64_t issued_ms;
+	enum flow_purpose purpose;
+	bool is_fresh; /* the user must authenticate again */
+	char redirect_uri[START_PAGE_BYTES];
+
+	/* The user whom the response has proven. */
+	char subject[PROVIDER_SUBJECT_MAX_BYTES + 1]; /* empty: none yet */
+	char name[ACCOUNT_NAME_MAX_BYTES + 1];        /* normalized; empty for FLOW_CONFIRM */
+	int64_t authenticated;
+	bool is_accepted; /* by the account's link */
+
+	/* A refusal from another thread, which console_admit() sends and logs. */
+	int refusal; /* its status; 0: there is none */
+	struct token_fault fault;
 };
 
 enum visit_stage { VISIT_NEW, VISIT_IDENTIFIED, VISIT_ADMITTED };
@@ -69,7 +95,9 @@ struct visit {
 	enum visit_stage stage;
 	bool signs_in;
 	struct fair_share *slot; /* NULL: the request is not counted */
+	struct fair_key slot_key;
 	struct console_session session;
+	struct provider_flow flow;
 	struct console_login login;         /* the result of the last console_log_in() */
 	Tm__ConsoleSession identity;        /* request.console_session */
 	bool checks_password, is_confirmed; /* console_confirm_password() */
@@ -96,9 +124,16 @@ bool console_take_slot(struct request *r, struct fair_key client);
 /* Finds the client's address, and refuses requests that another site may have caused. */
 void browser_check(struct request *r, const char *method);
 void browser_add_headers(struct request *r);
+/* Writes the URL of the console as the browser knows it. Returns false if the headers give none. */
+bool browser_start_page(const struct request *r, char ret[static START_PAGE_BYTES]);
 
 /* ---- cookie.c ---- */
 
+/* Returns a JSON string that hides `j`, and that only console_unseal() with the same purpose opens,
+ * on any node. Steals `j`. */
+json_t *console_seal_json(const struct visit *v, const char *purpose, json_t *j);
+/* Returns the JSON for json_decref(), or NULL. */
+json_t *console_unseal(const struct visit *v, const char *purpose, struct span text);
 /* Sets the visit's session. Returns false if the request has no valid cookie. */
 bool cookie_read(struct request *r);
 /* Adds the header that the visit's `cookie` calls for. */
@@ -107,7 +142,7 @@ void cookie_write(struct request *r);
 /* ---- login.c ---- */
 
 /* Suspends the request until the visit's `login` is set. Without a password, it logs in with the
- * visit's session as a ticket. */
+ * visit's session as a ticket or, for a sign-in, as the user of the visit's flow. */
 void console_log_in(struct account_routes *routes, struct request *r, const char *name,
 		    const char *password);
 /* Answers for a login that has failed. `wrong` is the status for a wrong password. */
@@ -128,7 +163,7 @@ void console_cancel_sign_outs(struct console *c);
 
 #define WRONG_PASSWORD "the password is wrong"
 
-/* Checks the main password of the account that has signed in. */
+/* Checks the main password of the account that has signed in, or a confirmation in its place. */
 bool console_confirm_password(struct account_routes *routes, struct request *r,
 			      const char *password, const char *if_wrong);
 /* Checks the "password" in a request for an application password, and removes it from the body. */
@@ -136,6 +171,23 @@ bool console_confirm_app_password(struct account_routes *routes, struct request 
 /* Does the same if staff send such a request to the admin API for their own account. */
 bool console_admit_app_password(struct account_routes *routes, struct request *r,
 				const char *method);
+
+/* Answers with a confirmation for the session. */
+void console_answer_confirmation(struct request *r);
+
+/* ---- provider_flow.c ---- */
+
+bool console_has_provider(const struct console *c);
+/* Answers with the provider's URL and a flow token. */
+void flow_begin(struct account_routes *routes, struct request *r, enum flow_purpose purpose,
+		bool is_fresh);
+/* Checks the provider's response in the body, and sets the visit's flow with its user. It returns
+ * as the checks of confirmation.c do, and so does the next. */
+bool flow_redeem(struct account_routes *routes, struct request *r, enum flow_purpose purpose);
+/* Has the leader check or make the link to that user, and record the flow. */
+bool flow_use_link(struct account_routes *routes, struct request *r,
+		   Tm__ChangeProviderLink__Action action);
+json_t *flow_token_json(const struct visit *v);
 
 /* ---- factor_check.c ---- */
 

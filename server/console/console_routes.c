@@ -6,13 +6,26 @@
 
 #include <glib.h>
 
+#define PROVIDER_RESPONSE "flow_token*:string state*:string authorization_code*:string iss:string"
+
 static const struct operation operations[] = {
 	{ "POST", "/session", session_post, .roles = FOR_ALL_ROLES, .audit_flags = AUDIT_NEVER,
-	  .summary = "Sign in with `name` and `password`, or with `token`. The response sets the "
-		     "session's cookie. An account with a second factor also needs a TOTP or "
-		     "recovery `code`; without one, the 401 response has `code_required`.",
-	  .body = "name:string password:string code:string token:string",
-	  .answer = "ConsoleSession", .faults = "429 503" },
+	  .summary =
+		  "Sign in with `name` and `password`, or with `token`. The response sets the "
+		  "session's cookie. An account with a second factor also needs a TOTP or "
+		  "recovery `code`; without one, the 401 response has `code_required`. "
+		  "After /session/provider, send `flow_token` with the provider's `state`, "
+		  "`iss` and `authorization_code`. A 401 response then has a new `flow_token` to "
+		  "send "
+		  "with `code`, or `fresh_required` if the sign-in must be repeated with `fresh`.",
+	  .body = "name:string password:string code:string token:string flow_token:string "
+		  "state:string authorization_code:string iss:string",
+	  .answer = "ConsoleSession", .faults = "409 429 503" },
+	{ "POST", "/session/provider", session_begin_provider, .roles = FOR_ALL_ROLES,
+	  .audit_flags = AUDIT_NEVER,
+	  .summary = "Begin a sign-in through the identity provider. This needs no session. With "
+		     "`fresh`, the user must authenticate there again.",
+	  .body = "fresh:boolean", .answer = "ProviderFlow", .faults = "409 429 503" },
 	{ "GET", "/session", session_get, .roles = FOR_ALL_ROLES,
 	  .summary = "Get the current session.", .answer = "ConsoleSession", .faults = "429 503" },
 	{ "DELETE", "/session", session_delete, .roles = FOR_ALL_ROLES, .audit_flags = AUDIT_NEVER,
@@ -25,7 +38,8 @@ static const struct operation operations[] = {
 		  "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
 		  "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
 		  "forwarding*:Forwarding paused:[string] scope:string "
-		  "second_factor:SecondFactor password*:boolean password_set*:time? "
+		  "second_factor:SecondFactor provider_link:ProviderLink "
+		  "password*:boolean password_set*:time? "
 		  "password_set_by*:string? password_last_used*:time? app_passwords*:[AppPassword]",
 	  .faults = "503" },
 	{ "PUT", "/me/password", me_put_password, .roles = FOR_USER,
@@ -65,6 +79,25 @@ static const struct operation operations[] = {
 	  .audit = "removed the second factor",
 	  .summary = "Remove the user's second factor, and end all other sessions.",
 	  .body = "password*:string code*:string", .status = 204, .faults = "409 429 503" },
+	{ "POST", "/me/confirmation", me_begin_confirmation, .roles = FOR_USER,
+	  .audit_flags = AUDIT_NEVER,
+	  .summary = "Have the identity provider authenticate the session's user again.",
+	  .answer = "ProviderFlow", .faults = "409 429 503" },
+	{ "PUT", "/me/confirmation", me_finish_confirmation, .roles = FOR_USER,
+	  .audit_flags = AUDIT_NEVER,
+	  .summary = "Exchange the provider's response for a confirmation. For `seconds`, this "
+		     "session "
+		     "can send it in place of the user's current password.",
+	  .body = PROVIDER_RESPONSE, .answer = "confirmation*:string seconds*:integer",
+	  .faults = "409 429 503" },
+	{ "POST", "/me/provider-link", me_begin_link, .roles = FOR_USER, .audit_flags = AUDIT_NEVER,
+	  .summary = "Begin to link the user's account to the identity provider.",
+	  .body = "password*:string", .answer = "ProviderFlow", .faults = "409 429 503" },
+	{ "PUT", "/me/provider-link", me_finish_link, .roles = FOR_USER,
+	  .audit = "linked their account to the identity provider",
+	  .summary = "Link the account to the user in the provider's response, who must have the "
+		     "account's name there.",
+	  .body = PROVIDER_RESPONSE, .status = 204, .faults = "409 429 503" },
 	{ "POST", "/me/secure", me_post_secure, .roles = FOR_USER, .audit = "secured their account",
 	  .summary = "Secure the user's account, as /accounts/{name}/secure does. The response "
 		     "sets a new cookie.",
@@ -90,6 +123,7 @@ static const struct operation operations[] = {
 
 static const struct unmatched_rule unmatched[] = {
 	{ "/session", FOR_ALL_ROLES, FOR_ALL_ROLES },
+	{ "/session/provider", FOR_ALL_ROLES, FOR_ALL_ROLES },
 	{ OWN_ACCOUNT_PATH "/{rest...}", FOR_USER, FOR_USER },
 	{ OWN_ACCOUNT_PATH, FOR_USER, FOR_USER },
 	{ 0 },

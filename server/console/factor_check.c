@@ -103,6 +103,7 @@ bool console_check_code(struct account_routes *routes, struct request *r,
 
 static bool check_sign_in_code(struct account_routes *routes, struct request *r)
 {
+	const struct visit *v = r->gate_state;
 	const Tm__ChangeFactor sign_in = TM__CHANGE_FACTOR__INIT;
 	json_t *body = request_body(r);
 	const char *code = json_string_value(json_object_get(body, "code"));
@@ -110,9 +111,10 @@ static bool check_sign_in_code(struct account_routes *routes, struct request *r)
 
 	if (code == NULL)
 		request_json(r, HTTP_UNAUTHORIZED,
-			     json_pack("{s:s, s:b}", "error",
+			     json_pack("{s:s, s:b, s:o*}", "error",
 				       "this account has a second factor; add its \"code\"",
-				       "code_required", true));
+				       "code_required", true, "flow_token",
+				       v->session.by_provider ? flow_token_json(v) : NULL));
 	json_decref(body);
 	return is_accepted;
 }
@@ -130,7 +132,8 @@ bool console_must_enroll(const struct request *r)
 static bool is_for_enrollment(const struct operation *o)
 {
 	return o != NULL && (o->run == session_post || o->run == session_get ||
-			     o->run == me_begin_factor || o->run == me_enable_factor);
+			     o->run == me_begin_factor || o->run == me_enable_factor ||
+			     o->run == me_begin_confirmation || o->run == me_finish_confirmation);
 }
 
 bool console_admit_factor(struct account_routes *routes, struct request *r, const char *method)

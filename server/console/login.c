@@ -13,7 +13,8 @@ struct running_login {
 	struct auth_peer peer;
 	struct auth_account ticket;
 	Tm__ConsoleSession session;
-	struct span password; /* `at` is NULL for a ticket */
+	struct span password;                    /* `at` is NULL for a ticket, and for the next */
+	struct auth_provider_user provider_user; /* if it has a name */
 
 	struct auth_attempt *attempt;
 	GList link; /* in console.logins */
@@ -74,9 +75,12 @@ static void start_on_loop(struct message *m, void *loop)
 	(void)loop;
 	l->link.data = l;
 	g_queue_push_tail_link(&l->console->logins, &l->link);
-	l->attempt = l->password.at == NULL
-			     ? auth_ticket_login(auth, &l->peer, &l->ticket, &owner)
-			     : auth_login(auth, &l->peer, l->ticket.name, l->password, &owner);
+	if (l->provider_user.name != NULL)
+		l->attempt = auth_provider_login(auth, &l->peer, &l->provider_user, &owner);
+	else if (l->password.at == NULL)
+		l->attempt = auth_ticket_login(auth, &l->peer, &l->ticket, &owner);
+	else
+		l->attempt = auth_login(auth, &l->peer, l->ticket.name, l->password, &owner);
 }
 
 static void abandon_login(struct message *m)
@@ -120,13 +124,20 @@ void console_log_in(struct account_routes *routes, struct request *r, const char
 			  .encrypted = true,
 			  .checks_second_factor = true,
 			  .console_session = &l->session,
-			  .continues_session = password == NULL },
+			  .continues_session = password == NULL && !v->signs_in },
 		.ticket = { .name = span_str(arena_strdup(arena, span_str(name))),
 			    .id = { v->session.account },
 			    .credentials = v->session.credentials },
 	};
 	if (password != NULL)
 		l->password = span_str(arena_strdup(arena, span_str(password)));
+	else if (v->signs_in)
+		l->provider_user = (struct auth_provider_user){
+			.name = l->ticket.name.at,
+			.issuer = v->console->options.openid.issuer,
+			.subject = arena_strdup(arena, span_str(v->flow.subject)),
+			.authenticated = v->flow.authenticated,
+		};
 	inbox_force_one(loop_inbox(front_loop(l->peer.front)), &l->to_loop);
 }
 

@@ -18,6 +18,7 @@ static json_t *own_account_json(const struct request *r, json_t *account)
 					    "failures",
 					    "app_passwords",
 					    "second_factor",
+					    "provider_link",
 					    "password",
 					    "password_set",
 					    "password_set_by",

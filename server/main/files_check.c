@@ -156,6 +156,8 @@ static void check_users(struct check *k, const struct config *c)
 	check_authorities(k, c, "users.url-ca", c->users.http_ca, false);
 	check_authorities(k, c, "oauth.ca", c->oauth.ca, false);
 	check_there(k, c, "oauth.client-secret-file", c->oauth.secret_file, true);
+	check_authorities(k, c, "openid.ca", c->openid.ca, true);
+	check_there(k, c, "openid.client-secret-file", c->openid.secret_file, true);
 	if (c->oauth.keys != NULL && users_check_keys(c->oauth.keys, &why) != OK)
 		tell_file(k, "oauth.keys", config_where(c, "oauth.keys"), &why, &none);
 }

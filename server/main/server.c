@@ -519,9 +519,10 @@ static int wait_until_ready(const struct server *s)
 int server_start(struct server *s)
 {
 	server_log_doubts(&s->config);
-	server_make_console(s);
-	int rc = node_start(s->node);
+	int rc = server_make_console(s);
 
+	if (rc == OK)
+		rc = node_start(s->node);
 	if (rc == OK)
 		rc = eraser_start(s->eraser);
 	s->started = rc == OK;

@@ -272,17 +272,28 @@ static double last_offsite_copy(void *data)
 
 /* ---- opening ---- */
 
-void server_make_console(struct server *s)
+int server_make_console(struct server *s)
 {
-	bool is_on = s->config.console.listen.count + s->config.console.tls.count > 0;
+	const struct config *c = &s->config;
+	bool is_on = c->console.listen.count + c->console.tls.count > 0;
+	const struct console_options o = {
+		.front = s->fronts[0],
+		.auth = s->auth,
+		.activity = s->activity,
+		.metrics = s->metrics,
+		.data = is_on ? c->data : NULL,
+		.node = s->node->db->identity.node,
+		.openid = { .issuer = is_on ? c->openid.issuer : NULL,
+			    .client = c->openid.client,
+			    .secret_file = c->openid.secret_file,
+			    .ca = c->openid.ca,
+			    .scope = c->openid.scope,
+			    .claim = c->openid.claim,
+			    .timeout_ms = c->users.timeout_ms },
+	};
 
 	s->summaries = summary_cache_new(tell_summary, s);
-	s->console = console_new(&(struct console_options){ .front = s->fronts[0],
-							    .auth = s->auth,
-							    .activity = s->activity,
-							    .metrics = s->metrics,
-							    .data = is_on ? s->config.data : NULL,
-							    .node = s->node->db->identity.node });
+	return console_open(&o, &s->console);
 }
 
 static int open_one(struct server *s, const char *service, const struct admin_options *where,

@@ -117,7 +117,7 @@ void server_log_not_listening(const char *service, const char *address, uint16_t
 /* Adds the first IMAP listener to a report, for the commands that tools print. Returns `report`. */
 json_t *server_add_imap(const struct server *s, json_t *report);
 /* Creates the state of the web console, which other nodes use even if it has no listener here. */
-void server_make_console(struct server *s);
+int server_make_console(struct server *s);
 /* Open the admin ports, those of the metrics and the socket. The loops run. 0 or an error, which
  * the log has. */
 int server_open_admins(struct server *s);

@@ -239,7 +239,8 @@ static enum users_said token_said(const struct http_source *h, long status, json
 	if (json_is_true(active))
 		*name = token_name(j, h->options, f);
 	else
-		(void)token_refuse(f, "the introspection service reports that the token is not active");
+		(void)token_refuse(
+			f, "the introspection service reports that the token is not active");
 	return *name != NULL ? USERS_YES : USERS_NO;
 }
 
@@ -277,8 +278,8 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc)
 	json_t *j = json_loadb(c->answer.at == NULL ? "" : c->answer.at, c->answer.bytes, 0, NULL);
 	bool token = c->question->about == USERS_TOKEN;
 	enum users_said said = rc != CURLE_OK ? USERS_UNAVAILABLE
-			       : token        ? token_said(h, status, j, &name, &c->question->answer.fault)
-					      : password_said(status, j);
+			       : token ? token_said(h, status, j, &name, &c->question->answer.fault)
+				       : password_said(status, j);
 
 	if (token && said == USERS_YES)
 		c->question->answer.grant = token_grant_of(j);

@@ -131,8 +131,10 @@ static void tell(struct key_source *k, CURLcode rc, long status)
 	if (!k->told)
 		log_warn("cannot fetch the keys for access tokens",
 			 LOG_STR("url", k->options->keys_url),
-			 LOG_STR("why", rc != CURLE_OK ? curl_why(k->running, rc)
-						       : "it is no JWKS with public keys; " TOKEN_KEY_KINDS),
+			 LOG_STR("why",
+				 rc != CURLE_OK
+					 ? curl_why(k->running, rc)
+					 : "it is no JWKS with public keys; " TOKEN_KEY_KINDS),
 			 LOG_I64("status", status));
 	k->told = true;
 }

@@ -134,7 +134,9 @@ int token_keys_load(const char *file, struct token_keys **ret, struct buf *why)
 	struct token_keys *k = token_keys_take(span_of(text, bytes), false);
 	g_free(text);
 	if (k == NULL) {
-		buf_printf(why, "%s contains no key: expected a JWK, a JWKS or a public key in PEM; " TOKEN_KEY_KINDS,
+		buf_printf(why,
+			   "%s contains no key: expected a JWK, a JWKS or a public key in "
+			   "PEM; " TOKEN_KEY_KINDS,
 			   file);
 		return ERR_BAD_INPUT;
 	}
@@ -167,7 +169,8 @@ bool token_refuse(struct token_fault *f, const char *format, ...)
 
 const char *token_shown(const json_t *value, char ret[static TOKEN_SHOWN_BYTES])
 {
-	const char *text = json_string_value(json_is_array(value) ? json_array_get(value, 0) : value);
+	const char *text =
+		json_string_value(json_is_array(value) ? json_array_get(value, 0) : value);
 
 	(void)g_strlcpy(ret, text == NULL ? "missing" : text, TOKEN_SHOWN_BYTES);
 	for (char *c = ret; *c != '\0'; c++)
@@ -268,11 +271,12 @@ const char *token_account(const json_t *claims, const struct token_rules *rules,
 				   "%s.account-claim",
 				   rules->name, rules->section);
 	else if (is_unverified(claims, rules->name))
-		(void)token_refuse(f,
-				   "email_verified is not true; if users cannot change their addresses, "
-				   "have the provider send true (in authentik, with a scope mapping), or "
-				   "change %s.account-claim",
-				   rules->section);
+		(void)token_refuse(
+			f,
+			"email_verified is not true; if users cannot change their addresses, "
+			"have the provider send true (in authentik, with a scope mapping), or "
+			"change %s.account-claim",
+			rules->section);
 	else
 		return name;
 	return NULL;
@@ -365,11 +369,13 @@ static void explain_signature(const struct token_keys *k, const json_t *header,
 	if (!json_is_string(algorithm))
 		(void)token_refuse(f, "the token is not a JSON Web Token");
 	else if (is_signed_with(header, "Ed"))
-		(void)token_refuse(f, "the token is signed with EdDSA, which is not supported; have "
-				      "the provider sign with RS256 or ES256");
+		(void)token_refuse(f,
+				   "the token is signed with EdDSA, which is not supported; have "
+				   "the provider sign with RS256 or ES256");
 	else if (is_signed_with(header, "HS"))
-		(void)token_refuse(f, "the token is signed with an unknown shared secret (HMAC); have "
-				      "the provider sign with RS256 or ES256");
+		(void)token_refuse(f,
+				   "the token is signed with an unknown shared secret (HMAC); have "
+				   "the provider sign with RS256 or ES256");
 	else if (is_signed_with(header, "none"))
 		(void)token_refuse(f, "the token has no signature");
 	else if (k == NULL || (id != NULL && !has_id(k, id)))
@@ -407,7 +413,8 @@ json_t *token_verify(const struct token_keys *k, const char *token, struct token
 	else if (json_object_get(header, "crit") != NULL) /* RFC 7515 4.1.11 */
 		(void)token_refuse(f, "the token requires an unsupported extension (crit)");
 	else if (!cjose_jws_get_plaintext(jws, &text, &bytes, &err) ||
-		 (claims = json_loadb((const char *)text, bytes, JSON_REJECT_DUPLICATES, NULL)) == NULL)
+		 (claims = json_loadb((const char *)text, bytes, JSON_REJECT_DUPLICATES, NULL)) ==
+			 NULL)
 		(void)token_refuse(f, "the token's claims are not valid JSON");
 	if (claims != NULL && !json_is_number(json_object_get(claims, "exp"))) {
 		(void)token_refuse(f, "the token has no time of expiry (exp)");

@@ -154,7 +154,7 @@ enum evaluated evaluate_change_provider_link(struct evaluation *e, const Tm__Cha
 
 	if (outcome != TM__OUTCOME__DONE)
 		return evaluated(e, outcome, NULL);
-	if (link != NULL && op->flow != NULL) { /* PL4 */
+	if (link != NULL && op->flow != NULL) { /* OL4 */
 		if (ended_sessions_has(link->used_flows, op->flow))
 			return evaluated(e, TM__OUTCOME__CHANGED, NULL);
 		link->used_flows = ended_sessions_with(link->used_flows, op->flow, e->arena);

@@ -205,8 +205,9 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  NO_FORMAT, evaluate_change_names(e, op->change_names)) \
 	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, !op->change_factor->by_operator, NO_STEP, \
 	  NO_FORMAT, evaluate_change_factor(e, op->change_factor)) \
-	X(CHANGE_PROVIDER_LINK, OP_OWNER_ONLY, false, true, NO_STEP, PREFERS(FEATURE_OPENID), \
-	  evaluate_change_provider_link(e, op->change_provider_link)) \
+	X(CHANGE_PROVIDER_LINK, OP_OWNER_ONLY, false, \
+	  op->change_provider_link->action != TM__CHANGE_PROVIDER_LINK__ACTION__SET, NO_STEP, \
+	  PREFERS(FEATURE_OPENID), evaluate_change_provider_link(e, op->change_provider_link)) \
 	X(CHANGE_PAUSE, OP_OWNER_ONLY, false, op->change_pause->pause_shares, NO_STEP, NO_FORMAT, \
 	  evaluate_change_pause(e, op->change_pause)) \
 	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, NO_FORMAT, \

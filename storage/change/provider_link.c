@@ -29,10 +29,15 @@ static bool is_identifier(const char *text, size_t max_bytes)
 	       g_utf8_validate(text, -1, NULL);
 }
 
+bool provider_subject_is_valid(const char *subject)
+{
+	return is_identifier(subject, PROVIDER_SUBJECT_MAX_BYTES);
+}
+
 bool provider_link_is_valid(const Tm__ProviderLink *link)
 {
 	return is_identifier(link->issuer, PROVIDER_ISSUER_MAX_BYTES) &&
-	       is_identifier(link->subject, PROVIDER_SUBJECT_MAX_BYTES);
+	       provider_subject_is_valid(link->subject);
 }
 
 void provider_link_remove(Tm__AccountRow *row)

@@ -41,6 +41,7 @@ BODIES = {
     "PUT /accounts/{name}/quota": {"messages": 1},
     "POST /accounts/{name}/app-passwords": {"name": "phone"},
     RENAME: {"name": "new-{name}"},
+    "PUT /accounts/{name}/provider-link": {"sub": "1"},
     "PUT /accounts/{name}/role": {"role": "domain-admin"},
     "PUT /accounts/{name}/second-factor": SECOND_FACTOR,
     RESTORE: {"uids": "1"},
@@ -177,6 +178,8 @@ class Route(Row):
         user = site.user(messages)
         if self.route == "DELETE /accounts/{name}/second-factor":
             user.put("/second-factor", SECOND_FACTOR)
+        if self.route == "DELETE /accounts/{name}/provider-link":
+            user.put("/provider-link", {"sub": "1"})
         if "{app}" in self.route:
             site.admin.checked("POST", user.page + "/app-passwords", {"name": "old"})
         if "filter" in self.route:
@@ -294,6 +297,7 @@ class Route(Row):
         status = self.call(site, "new-" * (self.route == "POST /accounts") + user.name)
         writes = self.changes and self.route not in ("DELETE /accounts/{name}", SECURE,
                                                      "DELETE /accounts/{name}/sending",
+                                                     "DELETE /accounts/{name}/provider-link",
                                                      "POST /accounts/{name}/import")
         if self.route != "GET /serving":  # its answer depends on the other nodes
             assert status == 503 if writes or self.route == "GET /readyz" else status < 300, status

@@ -2,7 +2,7 @@
 from collections.abc import Iterator
 
 from guard_admin import ROUTES, method_and_path
-from guard_logins import (COMMAND, LoginRow, application_password, external_password,
+from guard_logins import (COMMAND, Login, LoginRow, application_password, external_password,
                           master_password, password)
 from lib.authenticator import enroll
 from lib.client_setup import PROFILE
@@ -49,6 +49,26 @@ class ConsoleLogin(LoginRow):
         c = self.log_in(site, user, login)
         assert self.count(c) == 1
         assert c.status("PUT", "/me/vacation", {"isEnabled": True}) == 503
+
+
+def provider_link(site: Site, user: User) -> Login:
+    user.put("/provider-link", {"sub": "id-" + user.name})
+    return Login(user.name, "", user.name)
+
+
+class ProviderLogin(ConsoleLogin):
+    def __init__(self) -> None:
+        super().__init__("console.listen", provider_link)
+        self.covers = ["login auth_provider_login"]
+        self.is_main = True
+
+    def try_login(self, site: Site, user: User, login: Login) -> Console | None:
+        c = Console(site.server.ports["console"])
+        return c if site.provider.sign_in(c, login.name)[0] == 200 else None
+
+    def log_in_again(self, site: Site, user: User, login: Login) -> None:
+        """The new account has a password, and has not inherited the link."""
+        assert self.try_login(site, user, login) is None
 
 
 class ConsoleWithoutAccount(Row):
@@ -116,4 +136,5 @@ class AppleProfile(Row):
 def rows():
     return [*(ConsoleLogin("console.listen", credential)
               for credential in (password, application_password, external_password)),
-            ConsoleLogin("console.tls", password), ConsoleWithoutAccount(), AppleProfile()]
+            ConsoleLogin("console.tls", password), ProviderLogin(), ConsoleWithoutAccount(),
+            AppleProfile()]

@@ -271,7 +271,7 @@ SUPPORT_CHANGES = {
     "POST /accounts", "PUT /accounts/{name}", "PUT /accounts/{name}/access",
     "PUT /accounts/{name}/addresses", "POST /accounts/{name}/kick", "PUT /accounts/{name}/quota",
     "DELETE /accounts/{name}/quota", "DELETE /accounts/{name}/forwarding",
-    "PUT /accounts/{name}/vacation",
+    "PUT /accounts/{name}/vacation", "DELETE /accounts/{name}/provider-link",
     "DELETE /accounts/{name}/app-passwords/{app}", "POST /accounts/{name}/rename",
     "POST /accounts/{name}/restore", "DELETE /former-names/{name}", "POST /aliases",
     "PUT /aliases/{name}", "DELETE /aliases/{name}"}

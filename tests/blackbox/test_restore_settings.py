@@ -55,7 +55,7 @@ REPORTED = {"DirectoryRow": "token push"}
 COMPARED = {
     "AccountRow": "disabled userdb_limits networks_by_domain scope_by_domain paused block_pauses "
                   "revoked_app_passwords "
-                  "disabled_elsewhere binding provider_link",
+                  "disabled_elsewhere binding",
     "MailboxRow": "name special_use", "CountersRow": "own_seen seen_chosen",
     "TABLE": "ACCOUNT MAILBOX COUNTERS SUBSCRIPTION QUOTA METADATA RIGHTS DIRECTORY"}
 # A restore keeps later revocations. The rules for AccountRow name their fields; for the others,
@@ -100,6 +100,7 @@ def entry_names():
 def shop(request):
     p = Place(env=getattr(request, "param", {}), extra=(
         'accounts: {folders: [Sent, Junk, Trash]}\n'
+        'openid: {issuer: "http://127.0.0.1:1", client-id: console}\n'
         'partitions: 4\nsieve: {enabled: true}\nsending: {relay: "smtp://127.0.0.1:%d"}\n'
         % free_ports(1)[0]))
     p.ask = p.server.admin.checked
@@ -169,6 +170,7 @@ def limit_logins(shop):
 
 def furnish_domain(shop, *other_hosts):
     limit_logins(shop)
+    shop.ask("PUT", "/accounts/%s/provider-link" % BOB, {"sub": "248289761001"})
     shop.ask("POST", "/domains", {"name": "mirror.example", "alias_of": SHOP})
     shop.ask("PUT", DOMAIN, {"max_accounts": 2, "max_aliases": 2, "max_storage": 1 << 30,
                              "default_quota": 1 << 21, "catch_all": [BOB]})

@@ -60,6 +60,7 @@ account kick ann -> Ended all sessions
 account groups ann staff -> groups: staff
 account networks ann ::1 -> only from: ::1
 account second-factor ann -> no second factor
+account provider-link ann -> not linked
 account role ann support -> the role support
 account role ann -> the role support
 account block ann -> Blocked

@@ -57,7 +57,7 @@ class Browser:
                 ["bash", "-c", 'exec "$@" 3<&%d 4>&%d' % tuple(ends), "-", program,
                  "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--hide-scrollbars",
                  "--disable-dev-shm-usage", "--font-render-hinting=none", "--disable-lcd-text",
-                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
                  "--user-data-dir=%s" % os.path.join(folder, "profile")],
                 pass_fds=ends, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 start_new_session=True, preexec_fn=hide_network_changes)

@@ -12,6 +12,7 @@ from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
 from lib.managesievec import WORKER
 from lib.mtac import SERVICES, mta_section
+from lib.openid_provider import Provider
 from lib.ports import free_ports
 from lib.push_service import PushService, push_section
 from lib.smtp_relay import Relay
@@ -49,13 +50,15 @@ class Row:
 
 
 class Site:
-    """A server with all services, an SMTP relay, a push service, and a service that knows passwords
-    and tokens. With `sweeps`, the sweeps run every second and take all mail to be 31 days old."""
+    """A server with all services, an SMTP relay, a push service, an identity provider, and a
+    service that knows passwords and tokens. With `sweeps`, the sweeps run every second and take all
+    mail to be 31 days old."""
 
     lmtp_domains = DOMAIN
 
     def __init__(self, sweeps=False, data=None):
         self.relay, self.users, self.push = Relay(), http_users.Service(), PushService()
+        self.provider = Provider()
         self.relay.start()
         self.server = s = serve()
         self.admin = s.admin
@@ -86,6 +89,7 @@ oauth: {introspection-url: "%s/introspect", client-id: "tidemark:1", client-secr
 accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
 """ % (self.relay.port, self.users.url, self.users.url, s.path("client-secret"), keep_deleted)
         s.extra += mta_section(s.ports) + push_section()
+        s.extra += self.provider.section(s.path("openid-secret"))
         s.extra += ('console: {listen: "127.0.0.1:%(console)d", tls: "127.0.0.1:%(console_tls)d", '
                     'url: "https://console.example.org"}\n' % s.ports)
         if HAS_SIEVE:
@@ -110,6 +114,7 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
         self.server.remove()
         self.relay.stop()
         self.users.close()
+        self.provider.close()
         assert code == 0, tail
 
     def keep(self, connection):

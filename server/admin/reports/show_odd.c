@@ -171,6 +171,7 @@ static const char *reason_of(const char *what)
 		{ "refused-elsewhere", "the external authentication server rejected the login" },
 		{ "expired", "the password has expired" },
 		{ "token", "the token is not valid" },
+		{ "provider", "the sign-in through the identity provider was refused" },
 		{ "tls", "the client did not use TLS" },
 		{ "too-many", "there were too many concurrent login attempts" },
 		{ "sessions", "the account has too many sessions (limits.sessions-per-account)" },

@@ -18,6 +18,7 @@
 #include "server/admin/routes/factor_routes.h"
 #include "server/admin/routes/forwarding_routes.h"
 #include "server/admin/routes/pause_routes.h"
+#include "server/admin/routes/provider_link_routes.h"
 #include "server/admin/routes/role_route.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
@@ -156,6 +157,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "pause_forwarding", json_boolean(row->block_pauses));
 	set(s, "paused", pause_names_json(row->paused));
 	set(s, "second_factor", factor_json(row));
+	set(s, "provider_link", provider_link_json(row));
 	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "scope", json_string(scope_name(row->scope)));

@@ -34,6 +34,7 @@
 #include "server/admin/routes/openapi_schema.h"
 #include "server/admin/routes/pace_route.h"
 #include "server/admin/routes/pause_routes.h"
+#include "server/admin/routes/provider_link_routes.h"
 #include "server/admin/routes/quota_routes.h"
 #include "server/admin/routes/reach_routes.h"
 #include "server/admin/routes/rename_routes.h"
@@ -525,6 +526,18 @@ static const struct operation operations[] = {
 	  .audit = "removed the second factor of {name}", .audit_flags = AUDIT_RESET,
 	  .summary = "Remove an account's second factor. Its sessions are closed.", .status = 204,
 	  .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/provider-link", provider_link_put,
+	  .audit = "linked {name} to the user {.sub} of the identity provider",
+	  .audit_flags = AUDIT_RESET,
+	  .summary = "Let the user with this `sub` at openid.issuer sign in to the console as the "
+		     "account. Replacing a link ends the account's console sessions.",
+	  .body = "sub*:string", .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/provider-link", provider_link_delete,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "removed the link of {name} to the identity provider",
+	  .summary = "Remove the link, and end the account's console sessions. The next sign-in "
+		     "links an account again that has no role and no local password.",
+	  .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .is_lengthy = true, .audit = "viewed the subjects and senders of the messages of {name}",
 	  .summary =

@@ -325,7 +325,7 @@ static const struct named {
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "scope*:" LOGIN_SCOPES " "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
-	  "paused:[string] pause_forwarding:boolean secured:time? "
+	  "provider_link:ProviderLink paused:[string] pause_forwarding:boolean secured:time? "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] forwarding*:Forwarding "
@@ -595,13 +595,20 @@ static const struct named {
 	  "what*:string detail*:string times*:integer" },
 	{ "SecondFactor", "An account's second factor. `recovery_codes` counts the unused ones.",
 	  "created*:time recovery_codes*:integer" },
+	{ "ProviderLink", "The user of an OpenID Connect provider who may sign in to the console.",
+	  "issuer*:string sub*:string created*:time made_by*:first-sign-in|owner|operator" },
+	{ "ProviderFlow",
+	  "The browser must visit `url`. It then sends `flow_token` with the provider's response, "
+	  "within ten minutes.",
+	  "url*:string flow_token*:string" },
 	{ "ConsoleSession",
 	  "A session of the web console. `account` is false for a token. `domain` is that of a "
 	  "domain administrator. `app_password` is true if the user signed in with one. With "
-	  "`must_enroll`, the session can only set up a second factor.",
+	  "`must_enroll`, the session can only set up a second factor. With `by_provider`, "
+	  "a confirmation from /me/confirmation can replace the current password in requests.",
 	  "name*:string role*:" ACCOUNT_ROLES "|read-only domain*:string? account*:boolean "
 	  "app_password*:boolean can_change_password*:boolean min_password_length*:integer "
-	  "expires*:time node*:integer version*:string must_enroll*:boolean" },
+	  "expires*:time node*:integer version*:string must_enroll*:boolean by_provider*:boolean" },
 	{ "Forwarding",
 	  "`to` is empty if the account does not forward. If the server cannot forward, "
 	  "`available` is false and `why` has the reason. Only an `Account` has `last_failure`.",

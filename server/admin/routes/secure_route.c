@@ -101,6 +101,11 @@ static void on_secured_review(void *data, json_t *review, const Tm__AccountRow *
 					"changes that were made in its name."));
 	if (row != NULL && row->second_factor != NULL && s->pending->self == NULL)
 		warn_of_factor(s, row->second_factor->created);
+	if (row != NULL && row->provider_link != NULL)
+		add_warning(
+			s, json_string("The account is linked to an identity provider, where a new "
+				       "sign-in still opens the console. Change the password "
+				       "there, and then secure the account again."));
 	if (has_discarding_filter(review))
 		add_warning(s, json_string("A filter deletes mail, and that is not paused. If an "
 					   "intruder wrote it, it must be removed."));

@@ -25,6 +25,7 @@ import { clientSetupSection } from './client_setup.js';
 import { h } from './dom.js';
 import { forwardingNotice, forwardingSection } from './forwarding.js';
 import { passwordSection } from './password.js';
+import { providerLinkSection } from './provider_link.js';
 import { sendingSection } from './sending.js';
 import { secondFactorSection } from './second_factor.js';
 import { pauseNotice, reviewSection, secureSection } from './security.js';
@@ -87,6 +88,7 @@ const PAGES = [
     sections: [
       // In the order in which a user sets them up.
       passwordSection,
+      providerLinkSection,
       secondFactorSection,
       appPasswordsSection,
       resetsSection,

@@ -25,6 +25,7 @@ const LOGIN_FAILURES = {
     'The client chose SCRAM, which cannot verify an application password, or the password is wrong',
   expired: 'The password has expired',
   token: 'Invalid token',
+  provider: 'The sign-in through the identity provider was refused',
   tls: 'The client did not use encryption',
   'too-many': 'Too many concurrent login attempts',
   sessions: 'Too many sessions',

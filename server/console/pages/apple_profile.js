@@ -54,7 +54,7 @@ export const appleProfileCard = account =>
   card('iPhone, iPad and Mac', {
     about: [
       'A profile enters all settings for you. If it has no password, the device asks for ',
-      account.second_factor ? 'an application password.' : 'yours.',
+      account.second_factor || session.by_provider ? 'an application password.' : 'yours.',
     ],
     buttons: [
       !session.app_password && button('Profile with a password', offerWithPassword, 'primary'),

@@ -1,7 +1,11 @@
 // forms.js: forms and dialogs. A form shows an error at the field that caused it or above its
 // buttons, keeps what the user typed, and cannot be submitted twice.
+import { session } from './api.js';
+import { brand } from './brand.js';
 import { fill, h } from './dom.js';
 import { exactSize, parseCount, parseSize } from './format.js';
+import { confirmation, visitProvider } from './provider.js';
+import { lastPressed } from './router.js';
 import { actions, button, copyable, notice, toast } from './widgets.js';
 
 let fieldCount = 0;
@@ -74,12 +78,14 @@ export const countField = (name, label, value, hint) =>
     hint,
   });
 
-export const ownPasswordField = () =>
-  field('password', 'Your password', {
-    type: 'password',
-    required: true,
-    autocomplete: 'current-password',
-  });
+// Users who came through the identity provider confirm there instead, which ask() arranges.
+export function ownPasswordField(name = 'password', label = 'Your password') {
+  if (!session.by_provider)
+    return field(name, label, { type: 'password', required: true, autocomplete: 'current-password' });
+  const value = confirmation();
+  const element = h('p.muted', `Confirmed with ${brand.provider}.`);
+  return { name, element, read: () => value, needsProvider: !value };
+}
 
 export const codeField = options =>
   field('code', 'Code', {
@@ -162,6 +168,7 @@ function openDialog(title, contentOf) {
 // if the user cancels. Without fields the focus is on Cancel, so that Enter destroys nothing.
 // A request cannot be canceled once it is sent, so its outcome is still reported.
 export async function ask(title, options) {
+  if (options.content.some(item => item?.needsProvider)) return askProviderFirst(title);
   let pending;
   const send = async values => {
     await options.submit(values);
@@ -182,6 +189,15 @@ export async function ask(title, options) {
     }),
   );
   return submitted ?? pending?.catch(error => void toast(error.message, 'bad'));
+}
+
+// The dialog opens again when the browser has returned.
+async function askProviderFirst(title) {
+  await ask(title, {
+    content: [h('p', `To confirm that it is you, sign in with ${brand.provider} again.`)],
+    submitLabel: 'Continue',
+    submit: () => visitProvider('me/confirmation', undefined, { opener: lastPressed() }),
+  });
 }
 
 // Asks before a destructive action. `consequence` names what will be lost. With `typed`, the user

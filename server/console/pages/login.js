@@ -1,11 +1,37 @@
 // login.js: the sign-in page.
 import { post, setSession } from './api.js';
-import { brandHeader, helpDesk } from './brand.js';
+import { brand, brandHeader, helpDesk } from './brand.js';
 import { fill, h } from './dom.js';
 import { codeField, field, form } from './forms.js';
+import { visitProvider } from './provider.js';
 import { button, notice } from './widgets.js';
 
 const signIn = async values => setSession(await post('session', values));
+
+let awaitsCode = null; // the credentials of a sign-in through the provider, for the next page
+
+const signInThere = isFresh => visitProvider('session/provider', { fresh: isFresh }, { isFresh });
+
+// Finishes a sign-in with the result of takeResponse().
+export async function signInByProvider({ body, isFresh }) {
+  try {
+    await signIn(body()).catch(error => {
+      if (!error.result?.fresh_required || isFresh) throw error;
+      return signInThere(true);
+    });
+  } catch (error) {
+    awaitsCode = error.result?.code_required && { flow_token: error.result.flow_token };
+    setSession(null, awaitsCode ? '' : error.message);
+  }
+}
+
+const providerChoice = () =>
+  brand.provider &&
+  h(
+    'div.provider',
+    button(`Sign in with ${brand.provider}`, () => signInThere(false), 'primary'),
+    h('p.muted', 'or with a password'),
+  );
 
 const codeForm = credentials =>
   form({
@@ -69,14 +95,18 @@ export function loginPage(reason) {
   const askForPassword = () =>
     draw(
       'Sign in',
-      loginForm(false, askForCode),
+      [providerChoice(), loginForm(false, askForCode)],
       whomToAsk('Forgot your password?'),
       link('Other ways to sign in', askForToken),
     );
+  const credentials = awaitsCode;
+  awaitsCode = null;
+  if (credentials) askForCode(credentials);
+  else askForPassword();
   return h(
     'main.login',
     brandHeader(),
     reason && h('div', { role: 'alert' }, notice('info', '', reason)),
-    askForPassword(),
+    panel,
   );
 }

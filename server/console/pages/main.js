@@ -22,7 +22,8 @@ import { fill, h, icon, joined } from './dom.js';
 import { domainPage } from './domain.js';
 import { domainsPage } from './domains.js';
 import { clock, now } from './format.js';
-import { loginPage } from './login.js';
+import { loginPage, signInByProvider } from './login.js';
+import { finishFlow, takeResponse } from './provider.js';
 import { currentPath, findPage, mount, refresh, show } from './router.js';
 import { enrollmentPage } from './second_factor.js';
 import { tokensPage } from './tokens.js';
@@ -201,10 +202,15 @@ async function onFocus() {
 
 async function start() {
   if (location.hash.startsWith('#token=')) return signInWithLink();
+  const response = takeResponse();
+  if (response?.route === 'session/provider') return signInByProvider(response);
   try {
-    return setSession(await get('session'));
+    const current = await get('session');
+    if (response?.route) await finishFlow(response);
+    return setSession(current);
   } catch (error) {
-    return error.status === 401 ? setSession(null) : fill(app, h('main', failure(error, start)));
+    if (error.status !== 401) return fill(app, h('main', failure(error, start)));
+    return setSession(null, response ? 'This sign-in is no longer valid. Start again.' : '');
   }
 }
 

@@ -73,7 +73,10 @@ const passwordFacts = account =>
 
 export const passwordSection = account =>
   account.isOwn
-    ? [card('Your password', {}, passwordFacts(account)), ownPasswordCard()]
+    ? (account.password || !session.by_provider) && [
+        card('Your password', {}, passwordFacts(account)),
+        ownPasswordCard(),
+      ]
     : card(
         'Password',
         {

@@ -9,6 +9,8 @@ import { fill, h } from './dom.js';
 import { empty, failure, heading, loading, pendingParts, toast } from './widgets.js';
 
 let mounted = null; // { element, pages }
+let lastPressedLabel = null;
+let buttonToPress = null; // its label
 let controller = new AbortController();
 
 export const currentPath = () => location.hash.slice(1).split('?')[0];
@@ -76,12 +78,31 @@ async function render(isRefresh) {
   fill(element, content).classList.remove('stale');
   const title = element.querySelector('h1');
   setTitle(title.textContent);
-  const target = isRefresh
-    ? [...element.querySelectorAll('button')].find(each => labelOf(each) === focused)
-    : element.querySelector('[autofocus]');
+  const buttonWith = label =>
+    [...element.querySelectorAll('button')].find(each => labelOf(each) === label);
+  const target = isRefresh ? buttonWith(focused) : element.querySelector('[autofocus]');
   (target ?? title).focus({ preventScroll: true });
   if (!isRefresh) scrollTo(0, 0);
+  buttonWith(buttonToPress)?.click();
+  buttonToPress = null;
 }
+
+// Returns the label of the page's button that was pressed last. Safari does not focus buttons.
+export const lastPressed = () => lastPressedLabel;
+
+// Presses that button again when the next page has loaded.
+export function pressAfterLoad(label) {
+  buttonToPress = label;
+}
+
+addEventListener(
+  'click',
+  ({ target }) => {
+    const pressed = target.closest?.('main button');
+    if (pressed) lastPressedLabel = labelOf(pressed);
+  },
+  { capture: true },
+);
 
 // Shows the page of the current URL.
 export const show = () => render(false);

@@ -2,7 +2,7 @@
 import { accountLink, get, isSignedInAs, item, may, post, put, remove, session } from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
-import { ask, confirm, field, reveal } from './forms.js';
+import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
 import { changed, refresh } from './router.js';
 import { offeringTokens } from './tokens.js';
 import { actions, badge, button, card, deferred, muted, notice, rowButton, table } from './widgets.js';
@@ -31,12 +31,8 @@ function secureForm(account) {
         : 'Its password is not stored here, so change it first where it is stored.',
     ),
     h('p', 'Forwarding, automatic replies and recent shares are paused until they are confirmed.'),
-    account.isOwn &&
-      field('old_password', 'Current password', {
-        type: 'password',
-        required: true,
-        autocomplete: 'current-password',
-      }),
+    hasPassword && account.provider_link && h('p', 'The link for single sign-on is removed.'),
+    account.isOwn && ownPasswordField('old_password', 'Current password'),
     hasPassword &&
       field('password', 'New password', {
         type: 'password',

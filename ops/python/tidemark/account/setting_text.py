@@ -61,6 +61,13 @@ def scope(name: str, value: str) -> str:
     return "%s %s (scope %s)." % (name, SCOPES[value], value)
 
 
+def provider_link(name: str, link: Json | None) -> str:
+    if not link:
+        return "%s is not linked to an identity provider." % name
+    return "%s has been linked to the subject %s of %s since %s." % (
+        name, link["sub"], link["issuer"], time_text(link["created"]))
+
+
 def second_factor(name: str, factor: Json | None) -> str:
     if not factor:
         return "%s has no second factor." % name

@@ -29,6 +29,7 @@ REASONS = {  # of a login that failed
     "scope": "outside the scope of the account or application password",
     "expired": "the password has expired",
     "token": "invalid token",
+    "provider": "refused sign-in through the identity provider",
     "tls": "the client did not use TLS",
     "too-many": "too many concurrent login attempts",
     "sessions": "too many sessions",
@@ -234,6 +235,8 @@ def title(terminal: Terminal, account: Item) -> list[str]:
         facts.append("no local password")
     if factor := account.get("second_factor"):
         facts.append("second factor since " + at(factor["created"]))
+    if link := account.get("provider_link"):
+        facts.append("linked to " + clean(link["issuer"]))
     if account.get("former_names"):
         facts.append("former names: " + clean(", ".join(account["former_names"])))
     if account.get("role", "user") != "user":

@@ -203,6 +203,18 @@ class Account:
         else:
             self.show_field("second_factor", None, setting_text.second_factor)
 
+    def provider_link(self) -> None:
+        page, subject = self.page + "/provider-link", self.said.subject
+        if self.said.remove and subject is not None:
+            raise Usage("--remove cannot be combined with --subject")
+        if self.said.remove:
+            self.change("DELETE", page, None, setting_text.provider_link(self.name, None))
+        elif subject is not None:
+            self.change("PUT", page, {"sub": subject},
+                        "%s is now linked to the subject %s." % (self.name, subject))
+        else:
+            self.show_field("provider_link", None, setting_text.provider_link)
+
     def block(self) -> None:
         pause = {"pause_forwarding": True} if self.said.pause_forwarding else {}
         self.change("PUT", self.page + "/access",

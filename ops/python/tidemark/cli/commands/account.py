@@ -164,6 +164,15 @@ COMMAND = Command(
                   again. The account's sessions end."""),),
           """Prints {"name":..,"second_factor":{"created":..,"recovery_codes":N}}, with null if
           there is none, or {"name":..,"done":"changed"} after --remove."""),
+     Verb("provider-link", "show or change an account's link to the identity provider",
+          "account.verbs:Account.provider_link",
+          """Shows which user of the OpenID Connect provider may sign in to the web console as the
+          account. After a refused sign-in, `tidemark account show` has the user's subject.""",
+          (NAME,),
+          (Option("--subject", "SUB", "Link the account to the user with this claim sub."),
+           Option("--remove", "", "Remove the link. The account's console sessions end.")),
+          """Prints {"name":..,"provider_link":{"issuer":..,"sub":..,"created":..,"made_by":..}},
+          with null if there is none, or {"name":..,"done":"changed"} after a change."""),
      Verb("role", "show or set an account's role in the web console",
           "account.verbs:Account.role",
           """Sets what the account may do in the web console: operator (everything), support
