@@ -509,6 +509,20 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkrelayunavailable
           procedure_url: file:///usr/share/doc/tidemark/docs/jmap-and-push.md#sending-by-jmap
 
+      - alert: TidemarkLdapEntriesVanished
+        expr: max by (job) (tidemark_ldap_vanished) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Many accounts of {{ $labels.job }} have lost their LDAP entries"
+          condition: Many entries have vanished from the LDAP directory at the same time.
+          description: >-
+            Mail for these accounts is deferred. Check the directory and the service account's
+            rights. If the users have left, run `tidemark account confirm-departures`. If their
+            entries were recreated, run `tidemark account rebind --all`.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkldapentriesvanished
+          procedure_url: file:///usr/share/doc/tidemark/docs/accounts.md#departures
+
       - alert: TidemarkPasswordServerDown
         expr: >-
           count by (job) ((sum by (job, instance)

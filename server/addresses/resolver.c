@@ -55,6 +55,8 @@ static const struct refusal
 	no_server = { RESOLVER_UNAVAILABLE, "451 4.3.0",
 		      "temporary lookup failure, try again later",
 		      "the external authentication server did not answer" },
+	replaced = { RESOLVER_REFUSED, "450 4.2.1", "the account is not ready, try again later",
+		     "the address is that of a new user, and a former user's account has it" },
 	disabled = { RESOLVER_REFUSED, "550 5.2.1", "account disabled", "the account is disabled" },
 	deferred = { RESOLVER_REFUSED, "450 4.2.1", "the domain is suspended, try again later",
 		     "the domain is suspended" },
@@ -102,6 +104,7 @@ struct resolver {
 	const Tm__ReadFrame *match; /* the account or alias with this name */
 	const char *match_detail;   /* while the userdb is asked about that account */
 	bool has_asked_userdb;
+	bool has_heir; /* another user has taken over the address of a removed one */
 	bool has_domain;
 	const Tm__DomainRow *domain; /* NULL: it is not added */
 	resolver_step *after_domain;
@@ -729,8 +732,17 @@ static void on_account_reread(void *data, struct ask *a, const Tm__ReadFrame *f)
 		finish(r, &no_partition);
 }
 
+static void pass_to_heir(struct resolver *r, const char *heir)
+{
+	g_free(r->names.at[r->name_at]);
+	r->names.at[r->name_at] = g_strdup(heir);
+	r->has_heir = true;
+	r->has_asked_userdb = r->has_asked_server = false;
+	read_name(r);
+}
+
 /* A removed account is treated like one that does not exist, so a catch-all gets its mail. */
-static void on_userdb_verdict(void *data, enum userdb_verdict verdict)
+static void on_userdb_verdict(void *data, enum userdb_verdict verdict, const char *heir)
 {
 	struct resolver *r = data;
 	const struct name_query q = row_query(r, NULL);
@@ -746,6 +758,10 @@ static void on_userdb_verdict(void *data, enum userdb_verdict verdict)
 		finish(r, &no_server);
 	else if (r->hop.key != NULL)
 		dead_end(r, &dead_alias);
+	else if (verdict == USERDB_REPLACED)
+		finish(r, &replaced);
+	else if (verdict == USERDB_INHERITED && !r->has_heir)
+		pass_to_heir(r, heir);
 	else
 		next_name(r);
 }
@@ -756,11 +772,15 @@ static bool ask_userdb_first(struct resolver *r, const Tm__ReadFrame *f, const c
 	if (r->has_asked_userdb || r->is_callers_ask || is_for_sender(r) ||
 	    !userdb_is_followed(r->front, f->account))
 		return false;
-	const struct userdb_account account = {
-		f->account->name,   account_current_name(f->account),
-		{ f->account->id }, f->account->userdb_limits,
-		f->account->groups, f->account->n_groups
-	};
+	const struct userdb_account account = { f->account->name,
+						account_current_name(f->account),
+						{ f->account->id },
+						f->account->userdb_limits,
+						f->account->groups,
+						f->account->n_groups,
+						binding_state_of(f->account),
+						r->hop.key == NULL ? r->names.at[r->name_at]
+								   : NULL };
 
 	r->match = arena_copy_message(&r->arena, &f->base);
 	r->match_detail = detail;
@@ -796,6 +816,7 @@ static void next_hop(struct resolver *r)
 	}
 	r->hop = r->queue[r->taken++];
 	r->has_domain = r->has_asked_server = r->has_asked_userdb = r->asks_directory = false;
+	r->has_heir = false;
 	r->domain = NULL;
 	if (r->query.may_examine != NULL && is_hidden(r, join(r, r->hop.local, "@", r->hop.domain)))
 		return;

@@ -7,6 +7,7 @@
 #include "server/front/account_entry.h"
 #include "server/front/front.h"
 #include "server/front/name_read.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/entry_name.h"
 
 #include <glib.h>
@@ -82,7 +83,8 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 		return;
 	}
 	if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED ||
-	    (c->minds_block && row->blocked[0] != '\0') || !mail_address_is_plain(c->address)) {
+	    (c->minds_block && (row->blocked[0] != '\0' || binding_has_departed(row->binding))) ||
+	    !mail_address_is_plain(c->address)) {
 		finish(c, SENDER_DENIED);
 		return;
 	}

@@ -5,6 +5,7 @@
 #define SERVER_AUTH_ATTEMPT_H
 
 #include "server/auth/auth_private.h"
+#include "server/auth/binding.h"
 #include "server/front/front.h"
 
 #define ATTEMPT_MAGIC 0xa77e3917u
@@ -67,8 +68,10 @@ struct auth_attempt {
 	bool has_password;  /* his account has one here, which alone decides */
 	char *login_name;   /* as the client gave it, if that server has replaced `name` */
 	char *entry_name;   /* of the account, according to the directory; NULL: it was not asked */
-	bool has_searched;  /* that answer was not cached */
-	bool is_resolving;  /* the row of `entry_name` is being read */
+	char *named_entry;  /* the id in that answer; NULL: accounts are not bound */
+	bool reads_by_id;
+	bool has_searched;        /* that answer was not cached */
+	bool is_resolving;        /* the row of `entry_name` is being read */
 	bool names_local_account; /* that account is not the directory's */
 	char *access_name;        /* whose access that server is checking; otherwise NULL */
 	bool late;                /* its answer; the client has been told */
@@ -88,6 +91,11 @@ struct auth_attempt {
 	bool follows_userdb;                        /* the userdb has yet to confirm the account */
 	bool is_access_respelled;                   /* `access_name` has had its other spelling */
 	bool rereads_row;                           /* the userdb has changed the account */
+	uint64_t own_credentials;                   /* the row's, without what the userdb changes */
+	struct binding_state binding;               /* of the row that was read last */
+	char *entry; /* the id of the entry whose password is right, as in struct users_answer */
+	struct users_server server; /* likewise, the one that has accepted it */
+	bool has_checked_binding, has_followed_master;
 	struct loop_deferred deferred;
 	struct throttle_turn turn;
 	unsigned looks; /* how often it asked for it */
@@ -163,6 +171,8 @@ bool attempt_resolve_name(struct auth_attempt *t);
 /* Records an answer to USERS_NAME about the name, so that attempt_resolve_name() need not ask.
  * Returns false after finishing the attempt. */
 bool attempt_take_entry_name(struct auth_attempt *t, const struct users_answer *a);
+/* Takes any row that was read. Returns true if it is read again, by the entry's name. */
+bool attempt_fall_back_on_name(struct auth_attempt *t, const Tm__AccountRow *row);
 /* Takes the row that was read while `is_resolving`, and whether an external server checks its
  * password. Returns the row that the login is about, or NULL. */
 const Tm__AccountRow *attempt_end_resolving(struct auth_attempt *t, const Tm__AccountRow *row,
@@ -184,6 +194,21 @@ void attempt_look_up(struct auth_attempt *t);
 void attempt_enter(struct auth_attempt *t);
 /* Reads the row of the account that is entered, once attempt_enter() has allowed that. */
 void attempt_find_entered(struct auth_attempt *t);
+/* Reads the row again after the userdb has changed it, and continues with the admission. */
+void attempt_reread_row(struct auth_attempt *t);
+
+/* ---- auth_binding.c ---- */
+
+/* Returns whether `entry` is the one, or another one than the one, that `binding` names. */
+bool attempt_has_own_entry(const struct auth_attempt *t);
+bool attempt_is_of_other_entry(const struct auth_attempt *t);
+/* An external server has accepted the client. Finds its account, and calls attempt_right(). */
+void attempt_find_by_entry(struct auth_attempt *t);
+/* Works like attempt_ask_for_access() for a bound account. */
+bool attempt_check_binding(struct auth_attempt *t);
+/* These finish the attempt. */
+void attempt_refuse_departed(struct auth_attempt *t, bool is_removed);
+void attempt_refuse_other_person(struct auth_attempt *t);
 
 /* ---- auth_external.c ---- */
 

@@ -97,6 +97,7 @@ int auth_create(const struct auth_options *o, struct auth **ret)
 		abort();
 	auth_set_secret(a, o->secret);
 	a->masters = administrators_new();
+	a->binding_problems = binding_problems_new();
 	a->known = known_passwords_new(sizes.known_logins);
 	a->last_logins = o->records_logins ? last_logins_new() : NULL;
 	a->users = o->users;
@@ -129,6 +130,7 @@ void auth_free(struct auth **a)
 	throttle_free(&(*a)->throttle);
 	throttle_free(&(*a)->names);
 	administrators_free(&(*a)->masters);
+	binding_problems_free(&(*a)->binding_problems);
 	last_logins_free(&(*a)->last_logins);
 	known_passwords_free(&(*a)->known);
 	failure_log_close(&(*a)->failures);

@@ -13,6 +13,7 @@
 #include "server/config/namespaces.h"
 #include "server/config/network.h"
 #include "server/front/name_read.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -51,6 +52,18 @@ static char *refusal_of(const struct auth_attempt *t, const Tm__AccountRow *row)
 	return allowed ? NULL : g_strdup("This account is not allowed to log in from your network");
 }
 
+/* Returns the credentials without the parts that the userdb changes. */
+static uint64_t own_credentials_of(const Tm__AccountRow *row)
+{
+	static char none[] = "";
+	Tm__AccountRow own = *row;
+
+	own.n_groups = 0;
+	own.current_name = none;
+	own.binding = NULL;
+	return account_credentials(&own);
+}
+
 static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	g_free(t->refusal);
@@ -71,8 +84,11 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	t->userdb_limits = row->userdb_limits;
 	t->follows_userdb = !t->rereads_row && userdb_is_followed(t->peer.front, row);
 	t->has_password = attempt_has_password(row);
-	t->is_disabled = row->disabled_elsewhere && t->auth->users != NULL &&
-			 users_know(t->auth->users, USERS_ACCESS);
+	t->own_credentials = own_credentials_of(row);
+	t->binding = binding_state_of(row);
+	t->is_disabled = t->binding.disabled_by[0] != '\0' ||
+			 (row->disabled_elsewhere && t->auth->users != NULL &&
+			  users_know(t->auth->users, USERS_ACCESS));
 	t->who = (struct auth_account){ .key = span_str(t->key),
 					.id = { row->id },
 					.credentials = account_credentials(row),
@@ -112,7 +128,8 @@ static bool on_password(void *data, struct span password)
 /* Does another server have to say whether his password is right? */
 static bool is_elsewhere(const struct auth_attempt *t, const Tm__AccountRow *row)
 {
-	return !attempt_has_password(row) && (row == NULL || !row->disabled) &&
+	return !attempt_has_password(row) &&
+	       (row == NULL || (!row->disabled && !account_binding(row)->detached)) &&
 	       t->auth->users != NULL && sasl_takes_passwords(t->sasl) &&
 	       users_know(t->auth->users, USERS_PASSWORD);
 }
@@ -180,7 +197,7 @@ static int give_account(struct auth_attempt *t, const Tm__AccountRow *row)
 
 void attempt_give(struct auth_attempt *t, const Tm__AccountRow *row)
 {
-	if (row == NULL && attempt_resolve_name(t))
+	if (attempt_fall_back_on_name(t, row) || (row == NULL && attempt_resolve_name(t)))
 		return;
 	if (t->is_resolving)
 		row = attempt_end_resolving(t, row, is_elsewhere(t, row));
@@ -220,18 +237,12 @@ static void check_ticket(struct auth_attempt *t, const Tm__AccountRow *row)
 	admit(t);
 }
 
-/* The groups are part of the credentials, so the session needs those that the userdb has just set.
- * If anything else has changed meanwhile, such as a password, the client must log in again. */
-static void take_new_groups(struct auth_attempt *t, const Tm__AccountRow *row)
+/* The groups and the name are part of the credentials, so the session needs the new ones. If
+ * anything else has changed meanwhile, such as a password, the client must log in again. */
+static void take_changed_row(struct auth_attempt *t, const Tm__AccountRow *row)
 {
-	Tm__AccountRow before = TM__ACCOUNT_ROW__INIT;
-
-	if (row != NULL)
-		before = *row;
-	before.groups = t->groups;
-	before.n_groups = t->who.group_count;
 	if (row == NULL || row->id != t->who.id.v ||
-	    account_credentials(&before) != t->who.credentials) {
+	    own_credentials_of(row) != t->own_credentials) {
 		attempt_finish(t, AUTH_UNAVAILABLE);
 		return;
 	}
@@ -264,7 +275,7 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 	else if (t->has_ticket)
 		check_ticket(t, there ? f->account : NULL);
 	else if (t->rereads_row)
-		take_new_groups(t, there ? f->account : NULL);
+		take_changed_row(t, there ? f->account : NULL);
 	else if (t->entering)
 		on_entered(t, there ? f->account : NULL);
 	else if (t->checks_master)
@@ -392,32 +403,53 @@ static bool is_token_revoked(const struct auth_attempt *t)
 	return t->credential.issued != 0 && t->credential.issued <= t->secured;
 }
 
+void attempt_reread_row(struct auth_attempt *t)
+{
+	t->rereads_row = true;
+	attempt_read_row(t, t->current_name);
+}
+
+/* The userdb need not know a master user, so only a removal from it applies. */
+static void on_userdb_of_master(struct auth_attempt *t, enum userdb_verdict verdict)
+{
+	if (userdb_is_removal(verdict) && t->binding.is_known) {
+		attempt_refuse_departed(t, true);
+	} else if (verdict == USERDB_CHANGED) {
+		t->checks_master = true;
+		attempt_read_row(t, t->name.at);
+	} else {
+		attempt_enter(t);
+	}
+}
+
 /* A master user may still open a removed account, and an outage of the userdb refuses no login. */
-static void on_userdb(void *data, enum userdb_verdict verdict)
+static void on_userdb(void *data, enum userdb_verdict verdict, const char *heir)
 {
 	struct auth_attempt *t = data;
 
+	(void)heir;
 	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
 	t->state = QUEUED;
-	t->follows_userdb = false;
 	if (t->dropped) {
 		attempt_end(t);
-	} else if (verdict == USERDB_REMOVED && t->master == NULL) {
-		t->why = g_strdup("This account has been removed");
-		attempt_finish(t, AUTH_BLOCKED);
+	} else if (t->acts_for.bytes != 0 && t->master == NULL) {
+		on_userdb_of_master(t, verdict);
+	} else if (userdb_is_removal(verdict) && t->master == NULL) {
+		attempt_refuse_departed(t, true);
 	} else if (verdict == USERDB_CHANGED) {
-		t->rereads_row = true;
-		attempt_read_row(t, t->current_name);
+		attempt_reread_row(t);
 	} else {
+		t->follows_userdb = false;
 		admit(t);
 	}
 }
 
 static void ask_userdb(struct auth_attempt *t)
 {
-	const struct userdb_account account = { t->key,    t->current_name,
-						t->who.id, t->userdb_limits,
-						t->groups, t->who.group_count };
+	const struct userdb_account account = { t->key,     t->current_name,
+						t->who.id,  t->userdb_limits,
+						t->groups,  t->who.group_count,
+						t->binding, NULL };
 
 	t->state = ASKING;
 	userdb_follow(t->peer.front, &account,
@@ -429,6 +461,10 @@ static void admit(struct auth_attempt *t)
 {
 	if (t->acts_for.bytes == 0 && is_token_revoked(t)) {
 		attempt_refuse_token(t, token_revoked);
+		return;
+	}
+	if (t->acts_for.bytes == 0 && attempt_is_of_other_entry(t)) {
+		attempt_refuse_other_person(t);
 		return;
 	}
 	if (t->refusal != NULL && t->acts_for.bytes == 0) {
@@ -480,6 +516,8 @@ static void make(struct auth_attempt *t)
 	t->made = true;
 	if (t->acts_for.bytes != 0)
 		newcomer_find(u, t->peer.front, t->acts_for.at, &asker);
+	else if (sasl_takes_tokens(t->sasl) && binding_directory(t->peer.front) != NULL)
+		newcomer_find_or_make(u, t->peer.front, t->name.at, &asker);
 	else
 		newcomer_make(t->peer.front, t->name.at, &asker);
 }
@@ -608,6 +646,15 @@ void attempt_enter(struct auth_attempt *t)
 		return;
 	if (t->acts_for.bytes != 0 && t->refusal != NULL) {
 		finish_restricted(t);
+		return;
+	}
+	if (t->acts_for.bytes != 0 && attempt_is_of_other_entry(t)) {
+		attempt_refuse_other_person(t);
+		return;
+	}
+	if (t->acts_for.bytes != 0 && t->follows_userdb && !t->has_followed_master) {
+		t->has_followed_master = true;
+		ask_userdb(t);
 		return;
 	}
 	if (t->acts_for.bytes == 0 && t->who.id.v != 0)

@@ -53,7 +53,9 @@ void attempt_free(struct auth_attempt *t)
 	g_free(t->master);
 	g_free(t->login_name);
 	g_free(t->entry_name);
+	g_free(t->named_entry);
 	g_free(t->access_name);
+	g_free(t->entry);
 	g_free(t->why);
 	g_free(t->detail);
 	g_free(t->refusal);

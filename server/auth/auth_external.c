@@ -9,6 +9,8 @@
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
 #include "server/auth/login_share.h"
+#include "server/config/config.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/err.h"
 
 #include <assert.h>
@@ -97,6 +99,12 @@ static const char *certain_failure(const struct auth_attempt *t)
 	return NULL;
 }
 
+static bool may_enable(const struct auth_attempt *t, struct users_server s)
+{
+	return t->binding.disabled_by[0] == '\0' ||
+	       (s.name != NULL && binding_may_lift(t->binding.disabled_by, s.name, s.is_first));
+}
+
 static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 {
 	switch (a->said) {
@@ -111,8 +119,11 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 		t->confirmed = a->confirmed;
 		if (sasl_takes_tokens(t->sasl))
 			take_grant(t, a->grant);
-		if (take_called(t, a->account)) {
-			attempt_right(t);
+		t->server = a->server;
+		g_free(t->entry);
+		t->entry = binding_directory(t->peer.front) == NULL ? NULL : g_strdup(a->entry);
+		if (attempt_has_own_entry(t) || take_called(t, a->account)) {
+			attempt_find_by_entry(t);
 			return;
 		}
 		break;
@@ -129,12 +140,14 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 	attempt_finish(t, AUTH_FAILED);
 }
 
-/* Without an answer or an entry, the status in the account's row applies. A master user's own
- * entry is not followed, so its removal is noticed here. */
-static bool is_access_refused(const struct auth_attempt *t, enum users_said said)
+/* Without an answer or an entry, the status in the account's row applies. A master user whom
+ * the userdb has never known is refused here only by a directory. */
+static bool is_access_refused(const struct auth_attempt *t, const struct users_answer *a)
 {
-	return said == USERS_BLOCKED || (said != USERS_YES && t->is_disabled) ||
-	       (said == USERS_NO && t->follows_userdb);
+	return a->said == USERS_BLOCKED ||
+	       (t->is_disabled && (a->said != USERS_YES || !may_enable(t, a->server))) ||
+	       (a->said == USERS_NO && t->follows_userdb &&
+		front_config(t->peer.front)->users.follow_userdb);
 }
 
 static void on_access(struct auth_attempt *t, const struct users_answer *a)
@@ -150,7 +163,7 @@ static void on_access(struct auth_attempt *t, const struct users_answer *a)
 		attempt_end(t);
 	else if (t->access_name != NULL)
 		attempt_ask(t);
-	else if (is_access_refused(t, a->said))
+	else if (is_access_refused(t, a))
 		finish_refused(t, a);
 	else if (t->acts_for.bytes != 0)
 		attempt_find_entered(t);
@@ -162,11 +175,18 @@ static void on_access(struct auth_attempt *t, const struct users_answer *a)
  * just accepted that password. */
 bool attempt_ask_for_access(struct auth_attempt *t)
 {
-	bool is_in_doubt = t->is_disabled && (t->is_cached || t->is_partial);
+	bool is_in_doubt =
+		t->is_disabled && (t->is_cached || t->is_partial || !may_enable(t, t->server));
 	bool let_in = t->elsewhere && t->check.app == NULL && !is_in_doubt;
+	bool can_ask = t->auth->users != NULL && users_know(t->auth->users, USERS_ACCESS);
 
-	if (t->has_password || let_in || t->auth->users == NULL ||
-	    !users_know(t->auth->users, USERS_ACCESS))
+	if (t->binding.entry[0] != '\0')
+		return attempt_check_binding(t);
+	if (t->binding.is_removed || (t->is_disabled && !can_ask)) {
+		attempt_refuse_departed(t, t->binding.is_removed);
+		return true;
+	}
+	if (t->binding.is_local || let_in || !can_ask)
 		return false;
 	assert(t->access_name == NULL);
 	t->access_name = g_strdup(t->current_name != NULL ? t->current_name : t->name.at);

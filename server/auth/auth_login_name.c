@@ -2,7 +2,7 @@
  * "joe" for joe@example.org, before the password is checked. The account's row then decides whether
  * the directory gets the password at all, since it counts each failed bind toward a lockout.
  *
- *	no row -> whose name is it? -> that account's row -> attempt_give()
+ *	no row -> whose name is it? -> the row of its id, or else of its name -> attempt_give()
  *
  * An unknown name takes the same steps, and a login without this search gets one later
  * (users_question.pads_search), so the time does not reveal which names exist.
@@ -11,6 +11,7 @@
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
 #include "server/auth/login_share.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/err.h"
 
 #include <assert.h>
@@ -46,6 +47,9 @@ bool attempt_take_entry_name(struct auth_attempt *t, const struct users_answer *
 	else
 		t->entry_name = g_strdup(t->name.at);
 	buf_free(&name);
+	if (binding_directory(t->peer.front) != NULL)
+		t->named_entry =
+			g_strdup(a->entry != NULL && a->entry[0] != '\0' ? a->entry : NO_ENTRY_ID);
 	return true;
 }
 
@@ -54,7 +58,23 @@ static void read_entry_row(struct auth_attempt *t)
 	t->is_resolving = true;
 	t->login_name = g_strdup(t->name.at);
 	replace_name(t, t->entry_name);
-	attempt_find_row(t);
+	t->reads_by_id = t->named_entry != NULL;
+	if (t->reads_by_id)
+		attempt_read_row(t, t->named_entry);
+	else
+		attempt_find_row(t);
+}
+
+/* A cached id may be that of a former user. */
+bool attempt_fall_back_on_name(struct auth_attempt *t, const Tm__AccountRow *row)
+{
+	bool falls_back =
+		t->reads_by_id && (row == NULL || account_binding(row)->removed_by[0] != '\0');
+
+	t->reads_by_id = false;
+	if (falls_back)
+		attempt_find_row(t);
+	return falls_back;
 }
 
 static void on_entry_name(void *data, const struct users_answer *a)

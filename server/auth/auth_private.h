@@ -4,6 +4,7 @@
 
 #include "server/auth/administrators.h"
 #include "server/auth/auth.h"
+#include "server/auth/binding_problems.h"
 #include "server/auth/failure_log.h"
 #include "server/auth/import_secret.h"
 #include "server/auth/known_passwords.h"
@@ -32,6 +33,7 @@ struct auth {
 	struct failure_log *failures;
 	struct administrators *masters; /* those whom a reload sets */
 	struct known_passwords *known;
+	struct binding_problems *binding_problems;
 	struct last_logins *last_logins; /* NULL if they are not recorded */
 	struct users *users;             /* not ours; NULL: there are none */
 	bool newcomers;

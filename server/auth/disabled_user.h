@@ -1,16 +1,14 @@
 /* disabled_user.h: records in an account's row whether an external server has disabled its user, so
- * that all nodes know it during an outage of that server, even after a restart.
+ * that its sessions end, and all nodes know it during an outage of that server.
  *
  * No client waits for the change. If it fails, the server's next answer about the user repeats it.
  * Thread: the given loop. */
 #ifndef SERVER_AUTH_DISABLED_USER_H
 #define SERVER_AUTH_DISABLED_USER_H
 
-#include <stdbool.h>
+#include "server/users/users.h"
 
-struct loop;
-
-/* `account` is a name as the external server spells it. An unknown name is ignored. */
-void disabled_user_record(struct loop *l, const char *account, bool is_disabled);
+/* A bound account takes only the status of its own entry. An unknown user is ignored. */
+void disabled_user_record(struct loop *l, const struct user_status *status);
 
 #endif

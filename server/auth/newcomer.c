@@ -1,9 +1,13 @@
 #include "server/auth/newcomer.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/binding.h"
+#include "server/auth/binding_check.h"
+#include "server/auth/entry_account.h"
 #include "server/auth/stored_name.h"
 #include "server/directory/members.h"
 #include "server/front/ask.h"
+#include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 
@@ -15,8 +19,12 @@
 struct coming {
 	uint32_t magic;
 	struct front *front;
+	struct users *users;
 	struct newcomer_asker asker;
 	char *account;
+	char *asked;
+	bool is_cached, skips_cache;
+	bool is_vouched_for; /* by a token, so no entry is needed */
 };
 
 static void end(struct coming *n, enum newcomer how)
@@ -26,6 +34,7 @@ static void end(struct coming *n, enum newcomer how)
 	assert(n->magic == NEWCOMER_MAGIC);
 	char *account = n->account;
 	n->magic = 0;
+	g_free(n->asked);
 	g_free(n);
 	asker.done(asker.data, how, account);
 	g_free(account);
@@ -79,6 +88,7 @@ static struct coming *coming_new(struct front *f, const char *account,
 	n->front = f;
 	n->asker = *a;
 	n->account = g_strdup(account);
+	n->asked = g_strdup(account);
 	return n;
 }
 
@@ -102,36 +112,87 @@ static bool take_called(struct coming *n, const char *called)
 	return good;
 }
 
-static void on_said(void *data, const struct users_answer *a)
-{
-	struct coming *n = data;
-	enum users_said said = a->said;
-
-	if (said == USERS_YES && !take_called(n, a->account))
-		said = USERS_NO;
-	if (said == USERS_YES)
-		create(n);
-	else
-		end(n, said == USERS_NO ? NEWCOMER_UNKNOWN : NEWCOMER_UNAVAILABLE);
-}
-
 static void on_gone(void *data)
 {
 	struct coming *n = data;
 
 	n->asker.gone(n->asker.data);
 	g_free(n->account);
+	g_free(n->asked);
 	g_free(n);
+}
+
+static void ask_about_newcomer(struct coming *n);
+
+/* A cached entry is outdated if its account has lost the name, or its user. */
+static void on_account_of_newcomer(void *data, enum entry_account how, const Tm__AccountRow *row)
+{
+	struct coming *n = data;
+	bool is_outdated =
+		how == ENTRY_BOUND && n->is_cached &&
+		(row->binding->removed_by[0] != '\0' || !account_answers_to(row, n->account));
+
+	if (is_outdated && !n->skips_cache) {
+		n->skips_cache = true;
+		ask_about_newcomer(n);
+	} else if (how == ENTRY_BOUND && !is_outdated) {
+		g_free(n->account);
+		n->account = g_strdup(account_current_name(row));
+		end(n, NEWCOMER_HERE);
+	} else if (how == ENTRY_UNBOUND || how == ENTRY_AMBIGUOUS) {
+		create(n);
+	} else {
+		if (how == ENTRY_NAME_TAKEN) /* The check reports the case to the operator. */
+			binding_check(n->front, &(struct binding_request){ .key = row->name,
+									   .id = { row->id } });
+		end(n, NEWCOMER_UNAVAILABLE);
+	}
+}
+
+static void on_said(void *data, const struct users_answer *a)
+{
+	struct coming *n = data;
+	enum users_said said = a->said;
+
+	n->is_cached = a->is_cached;
+	if (said == USERS_YES && !n->is_vouched_for && !take_called(n, a->account))
+		said = USERS_NO;
+	if (said == USERS_YES && a->entry != NULL && binding_directory(n->front) != NULL)
+		entry_account_find(n->front, a->entry, a->account, NULL, true,
+				   &(struct entry_requester){ on_account_of_newcomer, on_gone, n });
+	else if (said == USERS_YES || (said == USERS_NO && n->is_vouched_for))
+		create(n);
+	else
+		end(n, said == USERS_NO ? NEWCOMER_UNKNOWN : NEWCOMER_UNAVAILABLE);
+}
+
+static void ask_about_newcomer(struct coming *n)
+{
+	const struct users_question q = { .about = USERS_NAME,
+					  .account = n->asked,
+					  .skips_cache = n->skips_cache };
+	const struct users_asker asker = {
+		.loop = front_loop(n->front), .done = on_said, .gone = on_gone, .data = n
+	};
+
+	users_ask(n->users, &q, &asker);
 }
 
 void newcomer_find(struct users *u, struct front *f, const char *account,
 		   const struct newcomer_asker *a)
 {
-	const struct users_question q = { .about = USERS_NAME, .account = account };
-	const struct users_asker asker = { .loop = front_loop(f),
-					   .done = on_said,
-					   .gone = on_gone,
-					   .data = coming_new(f, account, a) };
+	struct coming *n = coming_new(f, account, a);
 
-	users_ask(u, &q, &asker);
+	n->users = u;
+	ask_about_newcomer(n);
+}
+
+void newcomer_find_or_make(struct users *u, struct front *f, const char *account,
+			   const struct newcomer_asker *a)
+{
+	struct coming *n = coming_new(f, account, a);
+
+	n->is_vouched_for = true;
+	n->users = u;
+	ask_about_newcomer(n);
 }

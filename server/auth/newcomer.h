@@ -23,6 +23,9 @@ struct newcomer_asker {
 /* Ask whether it exists, and make it. `account`: normalised; copied. */
 void newcomer_find(struct users *u, struct front *f, const char *account,
 		   const struct newcomer_asker *a);
+/* Makes it, unless the name belongs to an LDAP entry that already has an account. */
+void newcomer_find_or_make(struct users *u, struct front *f, const char *account,
+			   const struct newcomer_asker *a);
 /* It does: its owner has just logged in there. */
 void newcomer_make(struct front *f, const char *account, const struct newcomer_asker *a);
 

@@ -3,14 +3,20 @@
  *	look_up_entry() -> on_entry() -> on_groups_set() -> on_current_quota() -> on_quota_set()
  *	-> record_origin()
  *
+ * If the answer does not fit the account's binding, binding_check() decides, and the lookup is
+ * repeated. What a userdb without ids reports is recorded by report_presence().
+ *
  * The steps that have nothing to change are skipped. If one fails, the next lookup repeats it. */
 #include "server/auth/userdb_follow.h"
 
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
+#include "server/auth/binding_check.h"
+#include "server/auth/binding_problems.h"
 #include "server/config/config.h"
 #include "server/directory/members.h"
 #include "server/front/ask.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -27,6 +33,10 @@ struct following {
 	account_id id;
 	bool is_respelled; /* `name` is the other spelling of the domain */
 	bool skips_cache;
+	struct binding_state binding;
+	char *used_name, *heir;
+	bool had_other_answer;      /* the name has found another entry than the bound one */
+	bool has_checked;           /* the binding, or has reported the account's presence */
 	uint32_t copied, specified; /* limits, as in SetQuota.about: earlier, and in the entry */
 	struct quota quota;         /* of the entry */
 	enum userdb_verdict verdict;
@@ -43,25 +53,34 @@ bool userdb_is_followed(const struct front *f, const Tm__AccountRow *row)
 {
 	const struct config *c = front_config(f);
 
-	return c != NULL && c->users.follow_userdb && !attempt_has_password(row) &&
-	       users_of(f) != NULL && users_know(users_of(f), USERS_NAME) &&
-	       !config_strings_has(&c->sharing.accounts, account_current_name(row));
+	if (c == NULL || !account_is_external(row) || users_of(f) == NULL ||
+	    !users_know(users_of(f), USERS_NAME) || binding_exempts(f, account_current_name(row)))
+		return false;
+	if (c->users.follow_userdb || account_binding(row)->removed_by[0] != '\0')
+		return true;
+	return binding_directory(f) != NULL &&
+	       users_directory_state(users_of(f)) != DIRECTORY_FAILS;
+}
+
+static bool copies_settings(const struct following *w)
+{
+	return front_config(w->front)->users.follow_userdb;
 }
 
 static void free_following(struct following *w)
 {
 	g_free(w->key);
 	g_free(w->name);
+	g_free(w->used_name);
+	g_free(w->heir);
 	g_strfreev(w->groups);
 	g_free(w);
 }
 
 static void finish_following(struct following *w, enum userdb_verdict verdict)
 {
-	const struct userdb_requester requester = w->requester;
-
+	w->requester.done(w->requester.data, verdict, w->heir);
 	free_following(w);
-	requester.done(requester.data, verdict);
 }
 
 /* ---- the quota ---- */
@@ -149,32 +168,21 @@ static void compare_quota(struct following *w)
 
 /* ---- the groups ---- */
 
-/* Returns the normal form for g_free(), or NULL if the name is invalid. */
-static char *normal_name(const char *name)
-{
-	struct buf normal = { 0 };
-	bool is_valid = account_name_normalise(span_str(name), &normal) == OK;
-	char *text = is_valid ? g_strndup(normal.at, normal.bytes) : NULL;
-
-	buf_free(&normal);
-	return text;
-}
-
 /* An entry can also match by an alias. Its groups then belong to another account. */
 static bool is_own_entry(const struct following *w, const struct users_answer *entry)
 {
-	g_autofree char *name = normal_name(entry->account);
+	g_autofree char *name = binding_normal_name(entry->account);
 
-	return name != NULL && account_name_same(name, w->name);
+	return w->binding.entry[0] != '\0' || (name != NULL && account_name_same(name, w->name));
 }
 
 /* An older node would remove a group that needs hyphens, and each change ends the sessions. */
 static char *normal_group(const struct following *w, const struct users_answer *entry, size_t i)
 {
 	g_autofree char *hyphenated = account_name_hyphenated(entry->groups[i]);
-	char *group = normal_name(router_knows(front_router(w->front), FEATURE_GROUP_NAMES)
-					  ? hyphenated
-					  : entry->groups[i]);
+	char *group = binding_normal_name(router_knows(front_router(w->front), FEATURE_GROUP_NAMES)
+						  ? hyphenated
+						  : entry->groups[i]);
 
 	if (group == NULL && !entry->is_cached)
 		log_warn("ignoring a group from the userdb, because its name is invalid",
@@ -256,6 +264,152 @@ static void compare_groups(struct following *w, const struct users_answer *entry
 
 /* ---- the entry ---- */
 
+static void on_loop_ended(void *data)
+{
+	struct following *w = data;
+
+	w->requester.gone(w->requester.data);
+	free_following(w);
+}
+
+/* Without the option, only a recorded removal refuses anything. */
+static void finish_without_entry(struct following *w, enum userdb_verdict verdict)
+{
+	finish_following(w, copies_settings(w) || w->binding.is_removed ? verdict : w->verdict);
+}
+
+static void on_presence_reported(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct following *w = data;
+
+	(void)a;
+	if (r->outcome == TM__OUTCOME__DONE && w->binding.is_removed) {
+		binding_log_status(w->name, "enabled");
+		w->binding.is_removed = false;
+		w->verdict = USERDB_CHANGED;
+	}
+	look_up_entry(w);
+}
+
+static void on_absence_reported(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct following *w = data;
+
+	(void)a;
+	if (r->outcome == TM__OUTCOME__DONE)
+		binding_log_status(w->name, "removed");
+	finish_following(w, USERDB_REMOVED);
+}
+
+/* All sources together are one server here, because all must deny an account. */
+static void report_presence(struct following *w, bool is_present)
+{
+	struct ask *a = ask_new(front_loop(w->front));
+
+	w->has_checked = true;
+	binding_ask_report(a, w->key, w->id, "", (struct users_server){ "userdb", false })
+		->removed = binding_verdict_of(!is_present);
+	ask_send_op(a, is_present ? on_presence_reported : on_absence_reported, w);
+}
+
+static void take_present_entry(struct following *w, const struct binding_result *r)
+{
+	if (w->binding.is_removed || strcmp(w->binding.entry, r->entry) != 0)
+		w->verdict = USERDB_CHANGED;
+	w->binding.is_removed = false;
+	(void)g_strlcpy(w->binding.entry, r->entry, sizeof(w->binding.entry));
+	g_free(w->name);
+	w->name = g_utf8_strdown(r->name, -1);
+	look_up_entry(w);
+}
+
+static void on_binding_compared(void *data, const struct binding_result *r)
+{
+	struct following *w = data;
+
+	if (r->has_changed)
+		w->verdict = USERDB_CHANGED;
+	switch (r->finding) {
+	case BINDING_PRESENT:
+	case BINDING_DISABLED:
+		if (r->entry != NULL) {
+			take_present_entry(w, r);
+			return;
+		}
+		break;
+	case BINDING_REMOVED: finish_following(w, USERDB_REMOVED); return;
+	case BINDING_REPLACED: finish_following(w, USERDB_REPLACED); return;
+	case BINDING_INHERITED:
+		w->heir = g_strdup(r->name);
+		finish_following(w, USERDB_INHERITED);
+		return;
+	case BINDING_NONE:
+	case BINDING_UNKNOWN: break;
+	}
+	if (w->binding.entry[0] == '\0')
+		look_up_entry(w);
+	else if (r->finding == BINDING_UNKNOWN && w->had_other_answer)
+		finish_following(w, USERDB_UNAVAILABLE);
+	else
+		finish_without_entry(w,
+				     r->finding == BINDING_NONE ? w->verdict : USERDB_UNAVAILABLE);
+}
+
+static bool is_bound_entry(const struct following *w, const struct users_answer *a)
+{
+	return a->said == USERS_YES && g_strcmp0(a->entry, w->binding.entry) == 0;
+}
+
+static bool needs_binding_check(const struct following *w, const struct users_answer *a)
+{
+	const struct users *directory = binding_directory(w->front);
+
+	if (directory == NULL || w->has_checked ||
+	    users_directory_state(directory) == DIRECTORY_FAILS)
+		return false;
+	if (w->binding.entry[0] == '\0')
+		return w->binding.is_bindable && a->said == USERS_YES && a->entry != NULL &&
+		       a->entry[0] != '\0';
+	if (a->said == USERS_UNAVAILABLE && !a->is_doubted)
+		return false;
+	return w->binding.is_removed || !is_bound_entry(w, a);
+}
+
+static void take_entry(struct following *w, const struct users_answer *a)
+{
+	w->quota = a->quota;
+	if (copies_settings(w))
+		compare_groups(w, a);
+	else
+		finish_following(w, w->verdict);
+}
+
+static void follow_unbound(struct following *w, const struct users_answer *a)
+{
+	bool records = !w->has_checked && router_knows(front_router(w->front), FEATURE_BINDING);
+	bool is_news = w->binding.is_removed ||
+		       (!w->binding.is_known && a->entry == NULL && copies_settings(w));
+
+	if (a->said == USERS_YES && a->entry != NULL && a->entry[0] == '\0')
+		binding_problems_note(binding_problems_of(w->front), BINDING_NO_ID, NO_ID_SUBJECT,
+				      w->name);
+	if (a->said == USERS_NO && records && w->binding.is_known && !w->binding.is_removed &&
+	    copies_settings(w)) {
+		report_presence(w, false);
+	} else if (a->said != USERS_YES) {
+		finish_without_entry(w, a->said == USERS_NO ? USERDB_REMOVED : USERDB_UNAVAILABLE);
+	} else if (w->binding.is_removed && a->is_cached && !w->skips_cache) {
+		w->skips_cache = true;
+		look_up_entry(w);
+	} else if (records && is_news && !(w->binding.is_removed && a->is_cached)) {
+		report_presence(w, true);
+	} else if (w->binding.is_removed) {
+		finish_following(w, USERDB_UNAVAILABLE);
+	} else {
+		take_entry(w, a);
+	}
+}
+
 static void on_entry(void *data, const struct users_answer *a)
 {
 	struct following *w = data;
@@ -267,27 +421,33 @@ static void on_entry(void *data, const struct users_answer *a)
 		w->name = other;
 		w->is_respelled = true;
 		look_up_entry(w);
-	} else if (a->said == USERS_YES) {
-		w->quota = a->quota;
-		compare_groups(w, a);
+	} else if (needs_binding_check(w, a)) {
+		w->has_checked = true;
+		w->had_other_answer = w->binding.entry[0] != '\0' && a->said == USERS_YES &&
+				      !is_bound_entry(w, a);
+		binding_check(w->front, &(struct binding_request){ .key = w->key,
+								   .id = w->id,
+								   .used_name = w->used_name,
+								   .done = on_binding_compared,
+								   .gone = on_loop_ended,
+								   .data = w });
+	} else if (w->binding.entry[0] == '\0' || binding_directory(w->front) == NULL) {
+		follow_unbound(w, a);
+	} else if (is_bound_entry(w, a) && !w->binding.is_removed) {
+		take_entry(w, a);
+	} else if (a->is_cached && !w->skips_cache && !w->binding.is_removed) {
+		w->skips_cache = true;
+		look_up_entry(w);
 	} else {
-		finish_following(w, a->said == USERS_NO ? USERDB_REMOVED : USERDB_UNAVAILABLE);
+		finish_without_entry(w, USERDB_UNAVAILABLE);
 	}
-}
-
-static void on_loop_ended(void *data)
-{
-	struct following *w = data;
-
-	w->requester.gone(w->requester.data);
-	free_following(w);
 }
 
 static void look_up_entry(struct following *w)
 {
 	const struct users_question q = { .about = USERS_NAME,
 					  .account = w->name,
-					  .wants_quota = true,
+					  .wants_quota = copies_settings(w),
 					  .skips_cache = w->skips_cache };
 	const struct users_asker asker = {
 		.loop = front_loop(w->front), .done = on_entry, .gone = on_loop_ended, .data = w
@@ -307,6 +467,8 @@ void userdb_follow(struct front *f, const struct userdb_account *account,
 				 .name = g_strdup(account->name),
 				 .groups = names_copy(account->groups, account->group_count),
 				 .id = account->id,
+				 .binding = account->binding,
+				 .used_name = g_strdup(account->used_name),
 				 .copied = account->userdb_limits,
 				 .verdict = USERDB_KNOWN };
 	look_up_entry(w);

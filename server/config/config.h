@@ -142,7 +142,8 @@ struct config {
 	struct { /* server/users/ldap_options.h */
 		struct config_strings servers, address_attributes;
 		bool starttls, indirect_groups;
-		const char *ca, *bind_dn, *password_file;
+		const char *ca, *bind_dn, *password_file, *id_attribute;
+		uint64_t reread_ms;
 		const char *base, *filter, *name_attribute, *quota_attribute;
 		const char *group_base, *group_filter;
 	} ldap;

@@ -11,7 +11,8 @@ static const struct option rows[] = {
 	  .allowed = "ldaps://HOST or ldap://HOST, with an optional :PORT",
 	  .doc = "Servers of an LDAP directory, which checks the passwords of accounts that have "
 		 "no "
-		 "password in Tidemark. A node uses one server until it fails, and then the next. "
+		 "password in Tidemark. A node uses the first server that answers, and returns to "
+		 "an earlier one when it is back. "
 		 "A server that does not answer within its share of users.timeout has failed. "
 		 "Referrals are not followed." },
 	{ "ldap.starttls", OPTION_BOOL, AT(ldap.starttls), .preset = "true",
@@ -43,6 +44,17 @@ static const struct option rows[] = {
 	  .doc = "The attribute whose first value is the account's name in Tidemark, such as mail, "
 		 "uid, userPrincipalName or sAMAccountName. It decides whose mail a login opens, "
 		 "so it must be unique, and users must be unable to change it." },
+	{ "ldap.id-attribute", OPTION_STRING, AT(ldap.id_attribute), .min = 1,
+	  .max = LDAP_ATTRIBUTE_BYTES, .flaw = option_attribute_flaw, .example = "ipaUniqueID",
+	  .doc = "The attribute with an entry's permanent id, to which its account is bound. It "
+		 "must "
+		 "have one value, which never changes and is never reused, and should be indexed. "
+		 "Defaults to objectGUID or entryUUID, whichever the entry has." },
+	{ "ldap.reread-interval", OPTION_DURATION, AT(ldap.reread_ms), .min = 1000, .max = 86400000,
+	  .preset = "5m",
+	  .doc = "How often the entries of all accounts are read, to apply departures and new "
+		 "names. Each node reads those of the partitions that it leads, 50 in a search and "
+		 "five searches between pauses of about a second." },
 	{ "ldap.address-attributes", OPTION_STRINGS, AT(ldap.address_attributes),
 	  .max = LDAP_ADDRESS_ATTRIBUTES_MAX, .preset = "[]", .flaw = option_attribute_flaw,
 	  .allowed = "names of attributes",

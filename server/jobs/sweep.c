@@ -24,7 +24,7 @@ struct sweep {
 
 static void on_alarm(struct loop_alarm *a);
 
-static void end_round(struct sweep *s)
+void sweep_rest(struct sweep *s)
 {
 	if (s->done > 0)
 		log_info(s->kind->said, LOG_U64(s->kind->counted, s->done));
@@ -60,8 +60,10 @@ static void begin_partition(struct sweep *s)
 	       !s->kind->wants(s->data, s->partition))
 		s->partition = next_partition(s, s->partition + 1);
 	s->failed = false;
-	if (s->partition >= router_partitions(r) || front_is_stopping(s->front))
-		end_round(s);
+	if (s->partition >= router_partitions(r) && s->kind->end_round != NULL)
+		s->kind->end_round(s->data, s);
+	else if (s->partition >= router_partitions(r) || front_is_stopping(s->front))
+		sweep_rest(s);
 	else if (s->kind->partition != NULL)
 		s->kind->partition(s->data, s, s->partition);
 	else
@@ -81,7 +83,7 @@ void sweep_next(struct sweep *s, struct ask *a)
 	const Tm__AccountList *page = s->page;
 
 	if (front_is_stopping(s->front))
-		end_round(s);
+		sweep_rest(s);
 	else if (a == NULL)
 		end_partition(s);
 	else if (s->next < page->n_accounts)
@@ -113,7 +115,7 @@ static void on_alarm(struct loop_alarm *a)
 	if (router_knows(front_router(s->front), s->kind->needs))
 		begin_partition(s);
 	else
-		end_round(s);
+		sweep_rest(s);
 }
 
 struct front *sweep_front(const struct sweep *s)

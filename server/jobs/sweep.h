@@ -29,6 +29,8 @@ struct sweep_kind {
 	void (*account)(void *data, struct sweep *s, struct ask *a, const Tm__ListedAccount *one);
 	/* May be NULL. `whole`: all of it answered. */
 	void (*end_partition)(void *data, unsigned partition, bool whole);
+	/* May be NULL. It is called after the last partition, and calls sweep_rest() in the end. */
+	void (*end_round)(void *data, struct sweep *s);
 	void (*free)(void *data); /* may be NULL */
 };
 
@@ -37,6 +39,8 @@ struct sweep *sweep_new(struct front *f, const struct sweep_kind *k, unsigned se
 void sweep_free(struct sweep **s); /* accepts NULL, leaves NULL */
 
 struct front *sweep_front(const struct sweep *s);
+/* Ends the round, and waits for the next. */
+void sweep_rest(struct sweep *s);
 /* So much was done. */
 void sweep_count(struct sweep *s, unsigned done);
 /* For ask_send_op(), if it is all that there is to do for an account: counts it, and goes on. */

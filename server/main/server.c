@@ -14,6 +14,7 @@
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/jmap.h"
 #include "server/jobs/domain_sweep.h"
+#include "server/jobs/entry_sweep.h"
 #include "server/jobs/erase_sweep.h"
 #include "server/jobs/guest_sweep.h"
 #include "server/jobs/keep_sweep.h"
@@ -278,8 +279,9 @@ static int open_auth(struct server *s)
 static void open_sweeps(struct server *s)
 {
 	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
-		share_sweep_new,  stale_name_sweep_new, domain_sweep_new, guest_sweep_new,
-		settle_sweep_new, keep_sweep_new,       kept_sweep_new,   quota_sweep_new,
+		share_sweep_new, stale_name_sweep_new, domain_sweep_new,
+		guest_sweep_new, settle_sweep_new,     keep_sweep_new,
+		kept_sweep_new,  quota_sweep_new,      entry_sweep_new,
 	};
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)

@@ -5,6 +5,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/reports/health_backups.h"
 #include "server/admin/routes/api.h"
+#include "server/auth/binding_problems.h"
 #include "server/console/console.h"
 #include "server/console/console_routes.h"
 #include "server/front/front.h"
@@ -153,6 +154,8 @@ static json_t *tell_summary(void *data)
 	json_t *cluster = tell_cluster(data), *summary = node_summary(s->metrics, cluster);
 
 	(void)json_object_set_new(summary, "console", console_url(front_config(s->fronts[0])));
+	(void)json_object_set_new(summary, "bindings",
+				  binding_problems_json(binding_problems_of(s->fronts[0])));
 	(void)json_object_set_new(summary, "limited", limited_json(s->limited));
 	(void)json_object_set_new(summary, "backed_up",
 				  backup_coverage_json(s->backup_coverage,

@@ -47,7 +47,7 @@ struct server {
 	struct loop **loops;
 	unsigned loop_count;
 	struct front **fronts;
-	struct sweep *sweeps[8];
+	struct sweep *sweeps[9];
 	struct sweep *erase_sweep, *name_sweep;
 	struct net *net;
 	struct users *users; /* NULL: this server alone knows its accounts */

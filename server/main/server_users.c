@@ -23,6 +23,7 @@ struct ldap_options server_ldap_options(const struct config *c)
 		.name_attribute = c->ldap.name_attribute,
 		.address_attributes = c->ldap.address_attributes.at,
 		.address_attribute_count = c->ldap.address_attributes.count,
+		.id_attribute = c->ldap.id_attribute,
 		.quota_attribute = c->ldap.quota_attribute,
 		.indirect_groups = c->ldap.indirect_groups,
 		.group_base = c->ldap.group_base,

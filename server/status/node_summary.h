@@ -4,8 +4,8 @@
  *	 "probes":{..}, "metrics":{"NAME":{"LABEL":VALUE}, "NAME_bucket":{"LABEL":{"LE":VALUE}}}}
  *
  * Each metric is summed by at most one label. `why`, `coordinator` and `probes` are from
- * cluster_json.h. server_admin.c adds "console", "backed_up" from backup_coverage.h, and "limited"
- * from server/front/limited.h. */
+ * cluster_json.h. server_admin.c adds "console", "backed_up" from backup_coverage.h, "limited"
+ * from server/front/limited.h, and "bindings" from server/auth/binding_problems.h. */
 #ifndef SERVER_STATUS_NODE_SUMMARY_H
 #define SERVER_STATUS_NODE_SUMMARY_H
 

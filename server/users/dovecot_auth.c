@@ -260,7 +260,12 @@ static void take_fields(struct dovecot_auth *d, struct ask *q, char **fields)
 		field(fields, "proxy") != NULL || field(fields, "proxy_maybe") != NULL;
 	if (is_disabled)
 		q->why = text_of(field(fields, "reason"));
-	users_record_disabled(d->users, q, user == NULL ? q->account : user, is_disabled);
+	users_record_disabled(d->users, q,
+			      &(struct user_status){ .account = user == NULL
+									? q->account
+									: (char *)(uintptr_t)user,
+						     .server.name = "dovecot",
+						     .is_disabled = is_disabled });
 	users_answer(d->users, q, is_disabled ? USERS_BLOCKED : USERS_YES, user);
 }
 

@@ -86,6 +86,12 @@ const char *ldap_link_failure(const struct ldap_link *l)
 	return l->failure;
 }
 
+int ldap_link_distrust(struct ldap_link *l, const char *why)
+{
+	(void)g_strlcpy(l->failure, why, sizeof(l->failure));
+	return LDAP_NO_SUCH_OBJECT;
+}
+
 static int fail_to_connect(struct ldap_link *l, const char *why)
 {
 	(void)snprintf(l->failure, sizeof(l->failure), "cannot connect: %s", why);

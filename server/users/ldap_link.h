@@ -49,5 +49,7 @@ int ldap_link_bind(struct ldap_link *l, const char *dn, struct span password, bo
 LDAP *ldap_link_handle(const struct ldap_link *l);
 /* Describes the last failure, including the server's diagnostic message. Valid until the next. */
 const char *ldap_link_failure(const struct ldap_link *l);
+/* Records a failure that the caller has found in an answer, and returns LDAP_NO_SUCH_OBJECT. */
+int ldap_link_distrust(struct ldap_link *l, const char *why);
 
 #endif

@@ -4,6 +4,7 @@
 #include "server/users/ldap_entry.h"
 #include "server/users/ldap_filter.h"
 #include "server/users/ldap_groups.h"
+#include "server/users/ldap_identity.h"
 #include "storage/base/clock.h"
 #include "storage/base/idna.h"
 
@@ -29,6 +30,8 @@ struct entry_lookup {
 void ldap_finding_clear(struct ldap_finding *f)
 {
 	g_free(f->name);
+	g_free(f->id);
+	entry_list_unref(&f->entries);
 	g_strfreev(f->addresses);
 	g_strfreev(f->groups);
 	*f = (struct ldap_finding){ .said = USERS_UNAVAILABLE, .quota = quota_all(QUOTA_PRESET) };
@@ -185,6 +188,7 @@ static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, boo
 	if (k->dn == NULL || k->dn[0] == '\0' || k->finding->name == NULL)
 		return refuse_flawed_entry(k, "the entry has no readable ldap.name-attribute");
 	k->finding->addresses = ldap_addresses_of(handle, k->entry, k->options);
+	k->finding->id = ldap_identity_of(handle, k->entry, k->options);
 	k->finding->is_disabled = ldap_entry_is_disabled(handle, k->entry, time(NULL));
 	if (k->question->about == USERS_PASSWORD)
 		return verify_by_bind(k);
@@ -198,7 +202,8 @@ static int search_user(const struct entry_lookup *k, const char *name, LDAPMessa
 {
 	const struct ldap_options *o = k->options;
 	const char *const wanted[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES,
-				       LDAP_GROUP_ATTRIBUTES, o->quota_attribute, NULL };
+				       LDAP_ID_ATTRIBUTES(o),  LDAP_GROUP_ATTRIBUTES,
+				       o->quota_attribute,     NULL };
 	g_autofree const char **attributes = ldap_addresses_request(o, wanted);
 	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
 
@@ -238,6 +243,17 @@ static int find_address_owner(const struct entry_lookup *k)
 	return rc;
 }
 
+static int read_wanted_entries(const struct entry_lookup *k)
+{
+	int rc = ldap_identity_read(k->link, k->options, k->question->wanted, &k->finding->entries);
+
+	if (rc != LDAP_SUCCESS) {
+		ldap_finding_clear(k->finding);
+		return rc;
+	}
+	return conclude_lookup(k, USERS_YES, NULL);
+}
+
 int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
 		struct ldap_refusals *refusals, const struct ask *q, struct ldap_finding *ret)
 {
@@ -247,6 +263,8 @@ int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
 	LDAPMessage *entries = NULL;
 
 	assert(q->about != USERS_TOKEN);
+	if (q->about == USERS_ENTRIES)
+		return read_wanted_entries(&k);
 	if (q->about == USERS_ADDRESS)
 		return find_address_owner(&k);
 	int rc = search_either_spelling(&k, &entries);

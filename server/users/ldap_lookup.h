@@ -13,12 +13,14 @@
 
 struct ldap_finding {
 	enum users_said said;
-	char *name;         /* of the account, or NULL */
-	bool is_disabled;   /* with a name: the entry's state, whatever the question was */
-	char **addresses;   /* with an entry: from ldap_addresses_of() */
-	char **groups;      /* as in struct users_answer */
-	struct quota quota; /* likewise */
-	const char *why;    /* likewise; a constant */
+	char *name;                 /* of the account, or NULL */
+	char *id;                   /* with a name: from ldap_identity_of() */
+	struct entry_list *entries; /* for USERS_ENTRIES */
+	bool is_disabled;           /* with a name: the entry's state, whatever the question was */
+	char **addresses;           /* with an entry: from ldap_addresses_of() */
+	char **groups;              /* as in struct users_answer */
+	struct quota quota;         /* likewise */
+	const char *why;            /* likewise; a constant */
 	const char
 		*flaw; /* what the operator should correct in the directory; a constant or NULL */
 };

@@ -14,6 +14,7 @@ struct ldap_options {
 	const char *base, *filter, *name_attribute;
 	const char *const *address_attributes;
 	size_t address_attribute_count;
+	const char *id_attribute;              /* NULL: objectGUID or entryUUID */
 	const char *quota_attribute;           /* may be NULL */
 	const char *group_base, *group_filter; /* likewise */
 	bool indirect_groups;

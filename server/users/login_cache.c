@@ -27,7 +27,7 @@ struct place {
 };
 
 struct person {
-	char *account, *called;
+	char *account, *called, *entry;
 	bool mail_elsewhere;
 	unsigned bans; /* enum login_ban */
 	struct quota quota;
@@ -53,6 +53,7 @@ static void person_free(void *data)
 
 	g_free(p->account);
 	g_free(p->called);
+	g_free(p->entry);
 	g_strfreev(p->groups);
 	g_free(p);
 }
@@ -179,8 +180,8 @@ enum cached login_cache_look(struct login_cache *c, const struct login *l, uint6
 		return l->secret.at != NULL && s == NULL && has_password(c, p, now_ms)
 			       ? CACHED_OTHER
 			       : CACHED_NOT;
-	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota, p->groups,
-				    now_ms - since };
+	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota,
+				    p->groups, p->entry,          now_ms - since };
 	return now_ms - since < c->fresh_ms ? CACHED_FRESH : CACHED_OLD;
 }
 
@@ -231,6 +232,13 @@ void login_cache_right(struct login_cache *c, const struct login *l, const struc
 	/* Two people may log in by one name ("info"), and the password says who it is. */
 	if (p->called != NULL && strcmp(p->called, name) != 0)
 		doubt_all(p);
+	/* A password that opened one entry must never open another with that name. */
+	if (p->entry != NULL && said->entry != NULL && strcmp(p->entry, said->entry) != 0)
+		doubt_all(p);
+	if (said->entry != NULL) {
+		g_free(p->entry);
+		p->entry = g_strdup(said->entry);
+	}
 	g_free(p->called);
 	p->called = name;
 	p->mail_elsewhere = said->mail_elsewhere;

@@ -44,6 +44,7 @@ struct login_said {
 	bool mail_elsewhere; /* users.h */
 	struct quota quota;  /* likewise */
 	char *const *groups; /* likewise */
+	const char *entry;   /* likewise */
 	uint64_t age_ms;     /* only from login_cache_look() */
 };
 /* *ret, of the last two; valid until the next change. */

@@ -97,6 +97,16 @@ bool users_have_directory(const struct users *u)
 	return u->options.ldap.server_count > 0;
 }
 
+struct witnesses *users_witnesses(const struct users *u)
+{
+	return ldap_source_witnesses(u->ldap);
+}
+
+enum directory_state users_directory_state(const struct users *u)
+{
+	return ldap_source_state(u->ldap);
+}
+
 /* ---- the end of a question ---- */
 
 static void ask_free(struct ask *q)
@@ -108,7 +118,12 @@ static void ask_free(struct ask *q)
 	g_free(q->why);
 	g_strfreev(q->groups);
 	g_free(q->early_called);
-	g_free(q->status_account);
+	g_free(q->early_entry);
+	g_free(q->entry);
+	entry_list_unref(&q->wanted);
+	entry_list_unref(&q->entries);
+	g_free(q->status.account);
+	g_free(q->status.entry);
 	free(q);
 }
 
@@ -120,8 +135,10 @@ static void deliver(struct message *m, void *receiver)
 	q->answer.account = q->called == NULL ? q->account : q->called;
 	q->answer.why = q->why;
 	q->answer.groups = q->groups;
+	q->answer.entry = q->entry;
+	q->answer.entries = q->entries;
 	if (q->record_status != NULL)
-		q->record_status(q->asker.loop, q->status_account, q->is_disabled);
+		q->record_status(q->asker.loop, &q->status);
 	if (!q->told)
 		q->asker.done(q->asker.data, &q->answer);
 	ask_free(q);
@@ -136,12 +153,6 @@ static void drop(struct message *m)
 	ask_free(q);
 }
 
-/* See probe_ldap(). */
-static bool is_probe(const struct ask *q)
-{
-	return q->asker.loop == NULL;
-}
-
 static void leave_line(struct users *u, struct ask *q)
 {
 	if (q->in_line.data != NULL)
@@ -152,7 +163,8 @@ static void leave_line(struct users *u, struct ask *q)
 static void end(struct users *u, struct ask *q, enum users_said said)
 {
 	fair_release(u->questions, &q->share, 1);
-	if (is_probe(q)) {
+	if (ask_is_probe(q)) {
+		u->next_probe_ms = clock_boot_ms() + LDAP_PROBE_MILLISECONDS;
 		atomic_fetch_sub(&u->asked, 1);
 		ask_free(q);
 		return;
@@ -185,11 +197,16 @@ static struct login_cache *cache_for(const struct users *u, const struct ask *q)
 }
 
 /* A token may expire or be revoked at any moment: it is asked for each time. */
+static bool is_cacheable(const struct ask *q)
+{
+	return q->about != USERS_TOKEN && q->about != USERS_ACCESS && q->about != USERS_ENTRIES;
+}
+
 static enum cached look(struct users *u, const struct ask *q, struct login_said *ret)
 {
 	const struct login l = login_of(q);
 
-	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
+	if (!is_cacheable(q) || q->answer.is_doubted)
 		return CACHED_NOT;
 	return login_cache_look(cache_for(u, q), &l, clock_boot_ms(), ret);
 }
@@ -198,9 +215,13 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 {
 	const struct login l = login_of(q);
 	const struct login_said right = { q->called == NULL ? q->account : q->called,
-					  q->answer.mail_elsewhere, q->answer.quota, q->groups, 0 };
+					  q->answer.mail_elsewhere,
+					  q->answer.quota,
+					  q->groups,
+					  q->entry,
+					  0 };
 
-	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
+	if (!is_cacheable(q))
 		return;
 	if (q->wants_quota || (said == USERS_YES && q->about != USERS_ADDRESS))
 		login_cache_set_ban(u->cache, q->account, LOGIN_BAN_REMOVED, said == USERS_NO);
@@ -214,14 +235,18 @@ static void remember(struct users *u, const struct ask *q, enum users_said said)
 
 /* USERS_ACCESS names the account itself, whatever its entry is called. A later source cannot enable
  * a user whom an earlier one has disabled, or may have. */
-void users_record_disabled(struct users *u, struct ask *q, const char *account, bool is_disabled)
+void users_record_disabled(struct users *u, struct ask *q, const struct user_status *s)
 {
-	if (!users_know(u, USERS_ACCESS) || q->is_disabled || (q->unanswered && !is_disabled))
+	if (!users_know(u, USERS_ACCESS) || q->status.is_disabled ||
+	    (q->unanswered && !s->is_disabled))
 		return;
-	login_cache_set_ban(u->cache, account, LOGIN_BAN_DISABLED, is_disabled);
-	g_free(q->status_account);
-	q->status_account = g_strdup(q->about == USERS_ACCESS ? q->account : account);
-	q->is_disabled = is_disabled;
+	login_cache_set_ban(u->cache, s->account, LOGIN_BAN_DISABLED, s->is_disabled);
+	g_free(q->status.account);
+	g_free(q->status.entry);
+	q->status = *s;
+	q->status.account = g_strdup(q->about == USERS_ACCESS ? q->account : s->account);
+	q->status.entry = g_strdup(s->entry);
+	q->answer.server = s->server;
 	q->record_status = u->options.record_status;
 }
 
@@ -246,6 +271,7 @@ static int64_t confirmation_time(const struct login_said *cached)
 static void end_cached(struct users *u, struct ask *q, const struct login_said *cached)
 {
 	q->called = g_strdup(cached->account);
+	q->entry = g_strdup(cached->entry);
 	q->answer.mail_elsewhere = cached->mail_elsewhere;
 	q->answer.quota = cached->quota;
 	q->answer.is_cached = true;
@@ -306,6 +332,7 @@ static void tell_early(struct users *u, struct ask *q, enum users_said said,
 	q->early.mail_elsewhere = cached != NULL && cached->mail_elsewhere;
 	q->early.quota = cached == NULL ? quota_all(QUOTA_PRESET) : cached->quota;
 	q->early_called = cached == NULL ? NULL : g_strdup(cached->account);
+	q->early.entry = q->early_entry = cached == NULL ? NULL : g_strdup(cached->entry);
 	q->told = said != USERS_LATE;
 	q->early_back = (struct message){ .deliver = deliver_early, .drop = drop_early };
 	inbox_force_one(loop_inbox(q->asker.loop), &q->early_back);
@@ -343,10 +370,7 @@ static void start(struct users *u, struct ask *q, enum source s)
 	char *name;
 
 	switch (s) {
-	case SOURCE_LDAP:
-		u->next_probe_ms = clock_boot_ms() + LDAP_PROBE_MILLISECONDS;
-		ldap_source_start(u->ldap, q);
-		return;
+	case SOURCE_LDAP: ldap_source_start(u->ldap, q); return;
 	case SOURCE_DOVECOT: dovecot_auth_start(u->dovecot, q); return;
 	case SOURCE_DOVECOT_FIND: dovecot_auth_start(u->dovecot_find, q); return;
 	case SOURCE_HTTP: http_source_start(u->http, q); return;
@@ -369,7 +393,7 @@ static void go_on(struct users *u, struct ask *q)
 		q->source++;
 	q->unanswered = q->unanswered || atomic_load(&u->closing);
 	if (q->source == SOURCES || atomic_load(&u->closing) ||
-	    (is_probe(q) && q->source != SOURCE_LDAP)) {
+	    (ask_is_probe(q) && q->source != SOURCE_LDAP)) {
 		end_without(u, q);
 		return;
 	}
@@ -383,7 +407,7 @@ static void go_on(struct users *u, struct ask *q)
 void users_answer(struct users *u, struct ask *q, enum users_said said, const char *called)
 {
 	silence_answered(&u->silence[q->source], clock_boot_ms());
-	if (said == USERS_YES && q->about == USERS_PASSWORD && q->is_disabled)
+	if (said == USERS_YES && q->about == USERS_PASSWORD && q->status.is_disabled)
 		said = USERS_BLOCKED;
 	/* Access needs the consent of all sources. */
 	if (said == USERS_NO || (said == USERS_YES && q->about == USERS_ACCESS && q->unanswered)) {
@@ -426,7 +450,7 @@ static void begin(struct message *m, void *receiver)
 		end(u, q, said_without_answer(u, q));
 		return;
 	}
-	if (!is_probe(q)) {
+	if (!ask_is_probe(q)) {
 		q->late_ms = clock_boot_ms() + u->options.timeout_ms;
 		q->in_line.data = q;
 		g_queue_push_tail_link(&u->in_line, &q->in_line);
@@ -450,15 +474,17 @@ static void look_at_http(struct users *u)
 }
 
 /* Looks up a name that no user has, so that an idle node also notices the start and the end of an
- * outage. */
+ * outage, and a busy one returns to the first server. */
 static void probe_ldap(struct users *u)
 {
 	const struct users_question q = { .about = USERS_NAME,
 					  .account = "tidemark-probe@example.invalid",
 					  .skips_cache = true };
 
-	if (atomic_load(&u->asked) == 0 && clock_boot_ms() >= u->next_probe_ms)
-		users_ask(u, &q, &(struct users_asker){ .loop = NULL });
+	if (clock_boot_ms() < u->next_probe_ms)
+		return;
+	u->next_probe_ms = UINT64_MAX; /* until it has ended */
+	users_ask(u, &q, &(struct users_asker){ .loop = NULL });
 }
 
 static void rest(struct users *u)
@@ -527,6 +553,8 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->about = question->about;
 	q->wants_quota = question->wants_quota;
 	q->skips_cache = question->skips_cache;
+	q->trusts_absence = question->trusts_absence;
+	q->wanted = question->entries == NULL ? NULL : entry_list_ref(question->entries);
 	q->is_master = question->is_master;
 	q->spares_directory = question->spares_directory;
 	q->pads_search = question->pads_search;

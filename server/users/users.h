@@ -9,7 +9,9 @@
 #ifndef SERVER_USERS_USERS_H
 #define SERVER_USERS_USERS_H
 
+#include "server/users/entries.h"
 #include "server/users/ldap_options.h"
+#include "server/users/witnesses.h"
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
 #include "storage/base/fair.h"
@@ -22,6 +24,14 @@
 #include <stdint.h>
 
 struct users;
+
+/* What an answer shows about a user, whatever the question was. */
+struct user_status {
+	char *account;
+	char *entry; /* as in struct users_answer */
+	struct users_server server;
+	bool is_disabled;
+};
 
 /* Strings outlive it; NULL: there is no such source. */
 struct users_options {
@@ -46,7 +56,7 @@ struct users_options {
 	struct metrics *metrics; /* may be NULL */
 
 	/* Called on the requester's loop when an answer shows the user's status. May be NULL. */
-	void (*record_status)(struct loop *l, const char *account, bool is_disabled);
+	void (*record_status)(struct loop *l, const struct user_status *s);
 };
 
 enum users_about {
@@ -55,6 +65,7 @@ enum users_about {
 	USERS_ADDRESS,  /* which account has this address among its further ones? */
 	USERS_TOKEN,    /* whose is it? */
 	USERS_ACCESS,   /* may the account log in from there? What else opens it was right */
+	USERS_ENTRIES,  /* which users does the LDAP directory have under these names or ids? */
 };
 enum users_said {
 	USERS_YES,
@@ -87,9 +98,13 @@ struct users_answer {
 	struct token_grant grant; /* with YES for a token */
 	struct token_fault fault; /* with NO for a token */
 	char *const *groups; /* with the quota; ends with NULL; NULL: the server assigns none */
-	bool is_cached;      /* with YES; a late answer from the cache has no groups */
-	bool is_late;        /* the timeout has ended the wait */
-	bool is_partial;     /* with YES: an earlier source has not answered */
+	const char *entry; /* with YES: the id of the LDAP entry, or empty; NULL: another source */
+	const struct entry_list *entries; /* with YES for USERS_ENTRIES */
+	struct users_server server; /* with YES: which has confirmed that the user is enabled */
+	bool is_doubted;   /* UNAVAILABLE, because only servers without witnesses have answered */
+	bool is_cached;    /* with YES; a late answer from the cache has no groups */
+	bool is_late;      /* the timeout has ended the wait */
+	bool is_partial;   /* with YES: an earlier source has not answered */
 	int64_t confirmed; /* with `is_cached`: when the server gave that answer, in unix seconds */
 };
 
@@ -104,7 +119,9 @@ struct users_question {
 	bool is_master;        /* only with USERS_ACCESS: the user wants to act for another */
 	bool spares_directory; /* the login fails anyway, so LDAP refuses without the user's bind */
 	bool pads_search;      /* LDAP searches twice, as for a login name that was resolved */
-	int64_t secured;       /* as in AccountRow; a change voids the cached passwords */
+	bool trusts_absence;   /* "no entry" needs no witnesses */
+	const struct entry_list *entries; /* for USERS_ENTRIES, where `account` is no witness */
+	int64_t secured; /* as in AccountRow; a change voids the cached passwords */
 
 	struct fair_key login; /* whose share it uses; {0}: the room reserved for deliveries */
 };
@@ -124,6 +141,11 @@ void users_close(struct users **u);
 /* Can anybody say anything about it? Thread: any, as of the next two. */
 bool users_know(const struct users *u, enum users_about about);
 bool users_have_directory(const struct users *u); /* LDAP */
+/* These two require a directory. */
+struct witnesses *users_witnesses(const struct users *u);
+/* Returns how the LDAP directory has treated the last request. */
+enum directory_state { DIRECTORY_ANSWERS, DIRECTORY_FAILS, DIRECTORY_IS_DOUBTED };
+enum directory_state users_directory_state(const struct users *u);
 /* done() is called on the loop, after `timeout_ms` at the latest, exactly once, and never from
  * within this call; the answer is valid during the call. If the loop has ended, gone() instead.
  *

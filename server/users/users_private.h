@@ -16,8 +16,9 @@ struct ask {
 	struct ask *next;    /* while it waits for keys */
 	struct users_asker asker;
 	enum users_about about;
-	bool wants_quota, skips_cache, spares_directory, pads_search;
+	bool wants_quota, skips_cache, trusts_absence, spares_directory, pads_search;
 	int64_t secured;
+	struct entry_list *wanted;
 	char *account, *address;
 	const char *service;
 	struct buf secret; /* with a NUL behind that counts */
@@ -36,20 +37,21 @@ struct ask {
 
 	struct users_answer answer; /* its strings: */
 	char *called, *why;         /* g_free(); NULL: as `account`; nothing was said */
-	char **groups;              /* g_strfreev() */
+	char *entry;                /* g_free() */
+	struct entry_list *entries;
+	char **groups; /* g_strfreev() */
 
 	/* The user's status, if the source has reported it. */
-	void (*record_status)(struct loop *l, const char *account, bool is_disabled);
-	char *status_account; /* g_free() */
-	bool is_disabled;
+	void (*record_status)(struct loop *l, const struct user_status *s);
+	struct user_status status; /* its texts need g_free() */
 
 	/* Who asks is told before the end. */
 	GList in_line; /* of users.c; data == NULL: not there */
 	uint64_t late_ms;
 	struct message early_back;
 	struct users_answer early;
-	char *early_called; /* g_free() */
-	bool told;          /* and that was all */
+	char *early_called, *early_entry; /* g_free() */
+	bool told;                        /* and that was all */
 };
 
 static inline struct span ask_secret(const struct ask *q)
@@ -57,10 +59,16 @@ static inline struct span ask_secret(const struct ask *q)
 	return span_of(q->secret.at, q->secret.bytes == 0 ? 0 : q->secret.bytes - 1);
 }
 
+/* Returns whether users.c itself asks, to check the LDAP servers. */
+static inline bool ask_is_probe(const struct ask *q)
+{
+	return q->asker.loop == NULL;
+}
+
 /* What this source says; after NO the next one is asked. `called` may be NULL. */
 void users_answer(struct users *u, struct ask *q, enum users_said said, const char *called);
 /* Records the state of the account's entry, so that an outage does not let a disabled user in. */
-void users_record_disabled(struct users *u, struct ask *q, const char *account, bool is_disabled);
+void users_record_disabled(struct users *u, struct ask *q, const struct user_status *s);
 /* It says nothing; `down`: nobody can be reached there. */
 void users_unanswered(struct users *u, struct ask *q, bool down);
 /* So long a source may take: who asks has been told long before. */
@@ -94,6 +102,9 @@ void ldap_source_free(struct ldap_source **s);
 /* Makes the workers give up their questions, which return through the inbox. */
 void ldap_source_stop(struct ldap_source *s);
 void ldap_source_start(struct ldap_source *s, struct ask *q);
+/* These two are for any thread. */
+struct witnesses *ldap_source_witnesses(const struct ldap_source *s);
+enum directory_state ldap_source_state(const struct ldap_source *s);
 /* Interrupts the workers that have passed their deadlines. */
 void ldap_source_run(struct ldap_source *s);
 

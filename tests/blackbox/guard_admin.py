@@ -11,6 +11,7 @@ from lib.server import ROOT
 from panel import Panel
 
 ROLES = {"read": "FOR_(READ_ONLY|STAFF|ALL)", "domain": "FOR_(DOMAIN|STAFF|ALL)", "all": ""}
+DEPARTURE = "POST /accounts/{name}/departure"
 ERASE = "POST /accounts/{name}/erase"
 RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
@@ -154,6 +155,9 @@ class Route(Row):
             yield "quota", "test_console.py restores into an account that is over quota."
             yield "reused_name", "The route stores only mail, which is deleted with the account."
             yield "full_disk", "The route sends a MOVE, which op_table.c allows on a full disk."
+        if self.route == DEPARTURE:
+            yield ("blocked networks reused_name full_disk history",
+                   "The route needs an LDAP directory, so test_ldap_binding.py checks it.")
         if self.route == SETTINGS:
             yield "sender", "Only the operator can call it, who may assign any address."
         if "/chunks/" in self.route:
@@ -262,7 +266,7 @@ class Route(Row):
             assert self.call(site, user.name) == 409
         for route in [self.route] if self.changes else ROUTES:
             if (route.startswith(("PUT /accounts/", "POST /accounts/")) and
-                    route not in (ERASE, RESTORE, SETTINGS)):
+                    route not in (DEPARTURE, ERASE, RESTORE, SETTINGS)):
                 assert request(site, route, self.scope if self.changes else "all",
                                user.name)[0] < 300
         deleter, creator = (self.scope if self.route == route else "all"

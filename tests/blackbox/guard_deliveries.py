@@ -391,6 +391,13 @@ class EraseSweep(BookkeepingSweep):
     full_disk = "tests/crash/test_disk_full.py erases on a full disk."
 
 
+class EntrySweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep only applies an LDAP directory's entries, to accounts that it identifies by "
+        "their ids. test_ldap_binding.py checks it with reused names and blocked accounts.")
+    full_disk = "op_table.c lets a departure be recorded. Any other op is repeated (SW3)."
+
+
 class NameSweep(BookkeepingSweep):
     blocked = reused_name = rights = quota = (
         "The sweep only makes the name rows match the names that the accounts list. "
@@ -409,6 +416,6 @@ def rows():
         Reply("action vacation", 'vacation "Away";', (250, 1, 1), "auto-replied"),
         Reply("action notify", 'notify "mailto:x@example.com";', (250, 1, 1), "notification sent"),
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
-        NameSweep("name"), NameSweep("stale_name"),
+        NameSweep("name"), NameSweep("stale_name"), EntrySweep("entry"),
         ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase"),
         DomainSweep("domain"), QuotaSweep("quota")]

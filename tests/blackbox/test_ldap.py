@@ -214,8 +214,7 @@ def test_the_cache_serves_concurrent_first_logins(new_slapd: NewSlapd) -> None:
             c.select()
 
     def searches() -> int:
-        return sum("SRCH base" in line and "tidemark-probe" not in line
-                   for line in slapd.log().splitlines())
+        return sum("SRCH base" in line for line in slapd.clients_log())
 
     slapd = new_slapd()
     add_group(slapd, "staff", user_dn("joe"))

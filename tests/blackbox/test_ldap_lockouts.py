@@ -149,7 +149,7 @@ def test_an_unknown_name_takes_as_long_as_a_slow_refusal(new_slapd):
 @pytest.mark.parametrize("cache", ["0s", "1h"])
 def test_every_failure_costs_the_same_requests(new_slapd, cache):
     def requests():
-        lines = [line for line in slapd.log().splitlines() if "tidemark-probe" not in line]
+        lines = slapd.clients_log()
         return [sum("SRCH base" in line for line in lines),
                 sum(" method=" in line and SERVICE not in line for line in lines)]
 

@@ -95,6 +95,11 @@ alias list -> 2 aliases
 alias delete info@a.example -> Deleted
 account rename ann anna -> Renamed
 account release ann -> Released
+account detach anna -> a local account
+account rebind anna -> Rebound 1 account
+account confirm-departures -> of 0 accounts
+account set-aside anna anna.old -> is free
+account rename anna.old anna -> Renamed
 account delete anna --yes -> Deleted
 domain delete a.example --yes -> Deleted
 token list -> no tokens

@@ -93,6 +93,35 @@ def test_a_removed_account_gets_no_mail_and_cannot_log_in(site):
     assert site.log_in("gone")[0].okay("STATUS INBOX (MESSAGES)").one("STATUS").values[-1][1] == 1
 
 
+def test_a_removal_ends_sessions_and_is_remembered_also_for_a_master_user(site):
+    def acts_for_stays():
+        tls = imapc.insecure_tls()
+        tls.load_cert_chain(site.server.path("alice.pem"), site.server.path("alice.key"))
+        with imapc.Client(site.server.host, site.server.ports["imaps"], tls=tls) as c:
+            return c.authenticate("EXTERNAL", initial=b"stays").ok
+
+    def restart():
+        assert site.server.stop() == 0
+        site.server.start()
+
+    site.server.env["TIDEMARKD_AUTH_MASTER_USERS"] = "alice"
+    restart()
+    site.set_users(alice="", stays="")
+    session, _ = site.log_in("alice")
+    app = site.server.admin.checked("POST", "/accounts/alice/app-passwords", {"name": "phone"})
+    assert acts_for_stays()
+    site.set_users(stays="")
+    assert not acts_for_stays() and session.read_response().name == "BYE"
+    site.dovecot.stop()
+    try:
+        restart()
+        assert not acts_for_stays() and site.log_in("alice", app["password"])[1].no
+    finally:
+        site.dovecot.start()
+    site.set_users(alice="", stays="")
+    assert acts_for_stays() and site.log_in("alice", app["password"])[1].ok
+
+
 @pytest.mark.slow
 def test_an_outage_defers_mail_unless_the_entry_is_cached(site):
     site.set_users(cached=storage("10K"), other="")

@@ -15,6 +15,8 @@ from typing import Any, Iterator
 import pytest
 import yaml
 
+from lib.bound_site import (BLOCKED, FAILED, OFTEN, account, command, departure, inbox, problems,
+                            session, wait_for_bye, wait_for_problem)
 from lib.mtac import add_domain
 from lib.mtas import contents, unpacked
 from lib.server import ROOT, certificates, issue
@@ -180,3 +182,50 @@ def test_the_directory_counts_only_binds_that_are_needed(samba: Samba) -> None:
             ThreadPoolExecutor(8) as pool:
         assert set(pool.map(site.deliver, ["u%d@example.org" % i for i in range(8)])) == {451}
         assert samba.failed_binds("tidemark") == 1
+
+
+def test_accounts_follow_the_guid(samba: Samba, tmp_path: Path) -> None:
+    """It must be the last test, because it takes rights away as auditors advise."""
+    leo, eva, new = (name + "@example.org" for name in ("leo", "eva", "new"))
+    compatible = "Pre-Windows 2000 Compatible Access"
+    for name in "leo", "eva":
+        samba.add_user(name)
+    with LdapSite(["ldaps://" + ADDRESS], {"timeout": "60s"}, PASSWORD,
+                  **options_in_the_manual(), **OFTEN) as site:
+        assert site.deliver(leo) == site.deliver(eva) == 250
+        assert site.accounts()[leo]["entry"].startswith("objectguid/") and not problems(site)
+        before, app = inbox(site, "eva", PASSWORD), site.app_password(leo)
+        samba.tool("user", "rename", "eva", "--mail-address=" + new, "--samaccountname=new",
+                   "--upn=" + new)
+        wait_until(lambda: new in site.accounts())
+        assert inbox(site, "new", PASSWORD) == before
+
+        leaver = session(site, leo, app)
+        samba.tool("user", "disable", "leo")
+        wait_for_bye(leaver)
+        samba.tool("user", "delete", "leo")
+        wait_until(lambda: departure(site, leo) == "removed")
+        assert site.deliver(leo) == 550
+        samba.add_user("leo")
+        assert [site.log_in(leo, PASSWORD), site.log_in(leo, app)] == [BLOCKED, BLOCKED]
+        assert site.deliver(leo) == 450
+        account(site, "set-aside", leo)
+        assert inbox(site, "leo", PASSWORD)[0] == 0 and site.log_in(leo, app) == FAILED
+
+        editor = tmp_path / "editor"
+        editor.write_text("#!/bin/sh\nsed -i '/^member:/d' $1\n")
+        editor.chmod(0o755)
+        samba.tool("group", "edit", compatible, "--editor=%s" % editor)
+        assert "member:" not in samba.tool("group", "show", compatible)
+        assert site.server.stop() == 0  # A connection keeps the groups of its bind.
+        site.server.start()
+        wait_for_problem(site, "ldap_status", "userAccountControl")
+        assert command(site, "status").returncode != 0
+        assert site.log_in(new, PASSWORD) == "OK" and not departure(site, new)
+        samba.tool("group", "addmembers", compatible, "tidemark")
+        assert site.server.stop() == 0
+        site.server.start()
+        leaver = session(site, new, PASSWORD)
+        samba.tool("user", "disable", "new")
+        wait_for_bye(leaver)
+        assert not problems(site)

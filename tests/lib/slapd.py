@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -99,6 +100,11 @@ class Slapd:
 
     def log(self) -> str:
         return str(contents(self.folder + "/log"))
+
+    def clients_log(self) -> list[str]:
+        """Returns the lines without a node's own searches: its probe, witnesses and samples."""
+        return [line for line in self.log().splitlines()
+                if not re.search(r'tidemark-probe|filter="\(\|\((entryUUID=|[|&]\()', line)]
 
     def freeze(self) -> None:
         self.process.send_signal(signal.SIGSTOP)

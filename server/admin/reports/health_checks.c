@@ -3,6 +3,7 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/health_advice.h"
 #include "server/admin/reports/health_backups.h"
+#include "server/admin/reports/health_binding.h"
 #include "server/admin/reports/health_clocks.h"
 #include "server/admin/reports/health_links.h"
 #include "server/admin/reports/health_options.h"
@@ -519,6 +520,7 @@ bool health_check(const struct health *h)
 	health_check_options(h);
 	health_check_standby(h);
 	health_check_sending(h);
+	health_check_bindings(h);
 	health_check_clocks(h);
 	json_array_foreach (h->nodes, i, one) {
 		json_int_t id = admin_json_number(one, "id");

@@ -133,6 +133,11 @@ static char *who_of(const json_t *one)
 
 static void check_access(const json_t *a, json_t *odd)
 {
+	const json_t *departed = json_object_get(a, "departed");
+
+	if (departed != NULL)
+		say(odd, "departed", "The user has departed, and cannot log in: %s according to %s",
+		    string_of(departed, "how"), string_of(departed, "server"));
 	if (json_is_string(json_object_get(a, "blocked")))
 		say(odd, "blocked", "The account is blocked: %s", string_of(a, "blocked"));
 	if (json_is_true(json_object_get(a, "pause_forwarding")))

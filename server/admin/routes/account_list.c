@@ -5,6 +5,7 @@
 #include "server/admin/reports/scope_json.h"
 #include "server/admin/routes/account_search.h"
 #include "server/admin/routes/alias_search.h"
+#include "server/admin/routes/binding_routes.h"
 #include "server/admin/routes/role_route.h"
 #include "storage/base/account_filter.h"
 #include "storage/base/name_style.h"
@@ -49,6 +50,7 @@ static json_t *account_json(const Tm__ListedAccount *a)
 		(void)json_object_set_new(j, "suspended", json_true());
 	if (a->blocked[0] != '\0')
 		(void)json_object_set_new(j, "blocked", json_string(a->blocked));
+	binding_add_json(j, a->binding);
 	if (a->names > 0 && a->names <= NAME_STYLES)
 		(void)json_object_set_new(j, "names", json_string(name_styles[a->names - 1]));
 	if (a->scope != TM__LOGIN_SCOPE__SCOPE_ALL)

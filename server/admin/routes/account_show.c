@@ -15,6 +15,7 @@
 #include "server/admin/reports/show_odd.h"
 #include "server/admin/reports/show_push.h"
 #include "server/admin/routes/app_password_routes.h"
+#include "server/admin/routes/binding_routes.h"
 #include "server/admin/routes/factor_routes.h"
 #include "server/admin/routes/forwarding_routes.h"
 #include "server/admin/routes/pause_routes.h"
@@ -154,6 +155,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "secured", admin_json_or_null(row->secured));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
+	binding_add_json(s->to, row->binding);
 	set(s, "pause_forwarding", json_boolean(row->block_pauses));
 	set(s, "paused", pause_names_json(row->paused));
 	set(s, "second_factor", factor_json(row));

@@ -12,6 +12,7 @@
 #include "server/admin/routes/alias_routes.h"
 #include "server/admin/routes/app_password_routes.h"
 #include "server/admin/routes/audit_route.h"
+#include "server/admin/routes/binding_routes.h"
 #include "server/admin/routes/busy_route.h"
 #include "server/admin/routes/certificate_routes.h"
 #include "server/admin/routes/chunk_routes.h"
@@ -328,6 +329,29 @@ static const struct operation operations[] = {
 	  .audit = "revoked the application password \"{item}\" of {name}",
 	  .summary = "Revoke an application password. All sessions of the account are closed.",
 	  .answer = "name*:string", .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/binding", binding_get,
+	  .summary = "Look an account up in the LDAP directory. `entry` is the id that it is bound "
+		     "to, "
+		     "and `missing` is true if no user has that id. A PUT would bind it to "
+		     "`candidate`, unless there is an `obstacle`.",
+	  .answer = "name*:string entry*:string? missing*:boolean candidate*:string? "
+		    "obstacle*:string?",
+	  .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/binding", binding_put,
+	  .audit = "bound {name} to its entry in the directory", .audit_flags = AUDIT_RESET,
+	  .summary = "Bind an account to the LDAP entry that has its name, unless its own entry "
+		     "still exists. This also ends a departure and a detachment.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/binding", binding_delete,
+	  .audit = "detached {name} from the directory",
+	  .summary = "Make an account local, so that no external server checks its password, "
+		     "renames it or locks it out. This also ends a departure.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/departure", departure_post,
+	  .audit = "confirmed the departure of {name}",
+	  .summary = "Record that the user has left, if the account's LDAP entry is missing, even "
+		     "while many are. The account's mail stays.",
+	  .status = 204, .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/secure", secure_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .audit = "secured the account {name}", .audit_flags = AUDIT_RESET,
 	  .summary =

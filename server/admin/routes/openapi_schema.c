@@ -204,7 +204,12 @@ static const struct named {
 	  "account was found.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "suspended:boolean groups:[string] blocked:string names:string networks:[string] "
-	  "scope:" LOGIN_SCOPES " alias:string last_login:time role:" ACCOUNT_ROLES },
+	  "scope:" LOGIN_SCOPES " alias:string last_login:time role:" ACCOUNT_ROLES " "
+	  "entry:string detached:boolean departed:Departure" },
+	{ "Departure",
+	  "An external `server` has reported that the account's user is disabled or removed. It "
+	  "ends all logins. `entry` in an account is the id of its LDAP entry.",
+	  "how*:string server*:string time*:time" },
 	{ "Domain",
 	  "`name` is the ASCII spelling. `mail` tells what happens to incoming mail. A null limit "
 	  "means no limit. `max_storage` bounds `allocated`, the sum of the accounts' storage "
@@ -325,6 +330,7 @@ static const struct named {
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "scope*:" LOGIN_SCOPES " "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
+	  "entry:string detached:boolean departed:Departure "
 	  "provider_link:ProviderLink paused:[string] pause_forwarding:boolean secured:time? "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "

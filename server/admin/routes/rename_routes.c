@@ -3,10 +3,12 @@
 #include "server/admin/restrictions.h"
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
+#include "server/auth/binding_problems.h"
 #include "server/auth/stored_name.h"
 #include "server/config/config.h"
 #include "server/directory/name_change.h"
 #include "server/front/front.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
@@ -66,6 +68,12 @@ static bool is_configured(const struct pending *p, const char *name)
 	       (c != NULL && config_strings_has(&c->sharing.accounts, name));
 }
 
+/* Returns true if no login depends on the account's name. */
+static bool is_closed(const Tm__AccountRow *row)
+{
+	return row->restoring || account_binding(row)->removed_by[0] != '\0';
+}
+
 static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct rename_request *q = data;
@@ -83,7 +91,11 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 			p, q->right == ADMIN_DOMAIN ? HTTP_FORBIDDEN : HTTP_CONFLICT,
 			"the old or the new name is a master user, an administrator or a public "
 			"account in the server's configuration");
-	else if (row->n_verifiers == 0 && row->hash[0] == '\0' &&
+	else if (account_is_bound(row) && !is_closed(row))
+		pending_error(p, HTTP_CONFLICT,
+			      "the account has the name of its entry in the LDAP directory; change "
+			      "the entry, or detach the account first");
+	else if (account_is_bindable(row) && !is_closed(row) &&
 		 auth_has_external_server(p->accounts->auth))
 		pending_error(p, HTTP_CONFLICT,
 			      "an external server authenticates this account by its name; give the "
@@ -149,6 +161,8 @@ static void on_released(void *data, struct ask *a, const Tm__OpResult *r)
 	(void)a;
 	if (r->outcome == TM__OUTCOME__DONE) {
 		log_info("former name released", LOG_STR("name", p->given));
+		binding_problems_note(binding_problems_of(p->accounts->front), BINDING_RESOLVED,
+				      p->key, "");
 		pending_resume(p, answer_released, p);
 	} else if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
 		pending_error(p, HTTP_NOT_FOUND, no_former_name);

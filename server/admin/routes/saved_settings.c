@@ -11,6 +11,8 @@
 #include "server/admin/routes/key_request.h"
 #include "server/admin/sender_audit.h"
 #include "server/auth/password_hash.h"
+#include "server/directory/name_change.h"
+#include "server/front/name_read.h"
 #include "storage/base/account_binding.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/limits.h"
@@ -101,9 +103,33 @@ static struct span saved_addresses(const Tm__RestoreAccount *op)
 	return span_str("");
 }
 
+/* The name sweep makes up for a failure, unless another account has been bound to the entry. */
+static void on_entry_claimed(void *pending, struct ask *a, const Tm__OpResult *r)
+{
+	(void)r;
+	name_change_end(a, TM__OUTCOME__DONE, pending_changed, pending);
+}
+
+static void on_restored_row(void *pending, struct ask *a, const Tm__ReadFrame *f)
+{
+	Tm__NameRow row = TM__NAME_ROW__INIT;
+
+	if (f->account == NULL || !account_is_bound(f->account)) {
+		on_entry_claimed(pending, a, NULL);
+		return;
+	}
+	row.key = f->account->name;
+	name_ask_put(a, f->account->binding->entry, &row, 0);
+	ask_send_op(a, on_entry_claimed, pending);
+}
+
 static void on_account_restored(void *pending, struct ask *a, const Tm__OpResult *r)
 {
-	if (r->outcome == TM__OUTCOME__CHANGED)
+	const struct pending *p = pending;
+
+	if (r->outcome == TM__OUTCOME__DONE)
+		name_read_key(a, p->key, &(struct name_query){ 0 }, on_restored_row, pending);
+	else if (r->outcome == TM__OUTCOME__CHANGED)
 		pending_error(pending, HTTP_CONFLICT,
 			      "the account is not being restored from this backup");
 	else if (r->outcome == TM__OUTCOME__LIMIT || r->outcome == TM__OUTCOME__TOO_MANY_ENTRIES)

@@ -38,7 +38,11 @@ function settingsCard(account) {
         edit('Change', 'password', action.setPassword),
       ],
       account.blocked == null
-        ? ['Login', 'Allowed', edit('Block', 'account', action.block)]
+        ? [
+            'Login',
+            account.departed ? `Refused: the user was ${account.departed.how}` : 'Allowed',
+            edit('Block', 'account', action.block),
+          ]
         : [
             'Login',
             ['Blocked: ', h('bdi', account.blocked)],

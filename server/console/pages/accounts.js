@@ -10,6 +10,7 @@ export const KEEP_DELETED_DAYS = 14;
 
 export const accountBadges = account => [
   account.blocked != null && badge('Blocked', 'bad'),
+  account.departed && badge('Departed', 'bad'),
   account.suspended && badge('Domain suspended', 'bad'),
   account.role && account.role !== 'user' && badge(ROLES[account.role], 'info'),
 ];

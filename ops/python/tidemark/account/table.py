@@ -22,6 +22,8 @@ def row_of(terminal: Terminal, account: dict[str, Any]) -> list[str]:
     colour = "red" if share >= FULL else "yellow" if share >= NEARLY else ""
     note = ("blocked: " + clean(account["blocked"]) if account.get("blocked")
             else "domain suspended" if account.get("suspended") else "")
+    if "departed" in account:
+        note = ", ".join(filter(None, ["departed: " + clean(account["departed"]["how"]), note]))
     return [clean(account["name"]), str(account.get("messages", "")),
             mail_size(account.get("storage", 0)), terminal.paint(used, colour) if colour else used,
             time_text(account["last_login"]) if "last_login" in account else "",

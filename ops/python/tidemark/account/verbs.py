@@ -6,8 +6,8 @@ import urllib.parse
 from typing import Any, Callable, List, Optional
 
 from tidemark import sending
-from tidemark.account import (busy, derived, erasing, importing, security, setting_text, show,
-                              table, user_list)
+from tidemark.account import (binding, busy, derived, erasing, importing, security, setting_text,
+                              show, table, user_list)
 from tidemark.account_names import normal_name
 from tidemark.admin import Json, local_or_given, path_part
 from tidemark.cli.parser import Given
@@ -26,7 +26,7 @@ class Account:
 
     def __init__(self, said: Given) -> None:
         self.said, self.admin = said, local_or_given(said.admin, said.token)
-        self.name: str = getattr(said, "name", "")
+        self.name: str = getattr(said, "name", None) or ""
         self.page = "/accounts/" + path_part(self.name)
 
     # ---- what a verb prints, or None ----
@@ -171,6 +171,21 @@ class Account:
     def release(self) -> None:
         self.change("DELETE", "/former-names/" + path_part(self.name), None,
                     "Released the name %s." % self.name, "released")
+
+    def set_aside(self) -> None:
+        binding.set_aside(self.admin, self.name, self.said.new_name)
+
+    def rebind(self) -> int:
+        if bool(self.name) == bool(self.said.all):
+            raise Usage("specify either NAME or --all")
+        return binding.rebind(self.admin, self.name, self.said.dry_run)
+
+    def detach(self) -> None:
+        self.change("DELETE", self.page + "/binding", None,
+                    "Made %s a local account." % self.name, "detached")
+
+    def confirm_departures(self) -> None:
+        binding.confirm_departures(self.admin, self.said.dry_run, self.said.yes)
 
     def delete(self) -> None:
         confirm_deletion(self.said.yes, lambda: setting_text.deletion_question(

@@ -8,6 +8,7 @@ from tidemark.cli.table import Command, Option, Verb, Word
 
 NAME = Word("NAME", "name", "the name of the account", options.nonempty)
 DONE = 'Prints {"name":..,"done":"%s"}.'
+DRY_RUN = Option("--dry-run", "", "Only list the accounts.")
 CHANGED = DONE % "changed"
 WITHOUT_LIST = """Without %s, the command shows the current ones in a terminal. If stdin or stdout
     is not a terminal, as in a script or a pipe, it removes them like --clear."""
@@ -133,6 +134,30 @@ COMMAND = Command(
      Verb("release", "free a former name", "account.verbs:Account.release",
           "Ends the use of a former name. The name is then free for a new account or an alias.",
           (Word("OLD", "name", "the former name", options.nonempty),), json=DONE % "released"),
+     Verb("set-aside", "free a former user's name for a new user",
+          "account.verbs:Account.set_aside",
+          """Blocks an account, renames it to NEW (by default with .left-DATE), and releases its
+          name. Its mail stays. An account is refused while its LDAP entry exists.""",
+          (NAME, Word("NEW", "new_name", "", options.nonempty)),
+          json='Prints {"name":NEW,"from":NAME,"done":"set aside"}.'),
+     Verb("rebind", "bind an account to a recreated LDAP entry", "account.verbs:Account.rebind",
+          """Binds an account to the LDAP entry that now has its name, whose user then reads its
+          mail. It also ends a departure and a detachment. The exit status is 1 if an account was
+          skipped.""",
+          (replace(NAME, missing=""),),
+          (Option("--all", "", """Rebind all accounts whose entries are missing, as after a change
+                  of directory, except those whose users have left."""), DRY_RUN),
+          'Prints {"rebound":[NAME,..],"skipped":{NAME:WHY,..},"dry_run":..}.'),
+     Verb("detach", "make an account local", "account.verbs:Account.detach",
+          """Ends an account's binding and departure. No external server then checks its password,
+          renames it or locks it out, so it needs a local password.""", (NAME,),
+          json=DONE % "detached"),
+     Verb("confirm-departures", "accept that many LDAP entries are gone",
+          "account.verbs:Account.confirm_departures",
+          """Records the departure of every bound account whose LDAP entry is missing. Their
+          sessions end and new mail is rejected, but the stored mail stays.""", (),
+          (DRY_RUN, Option("--yes", "", "Do not ask for confirmation in a terminal.")),
+          'Prints {"departed":[NAME,..],"dry_run":..}.'),
      Verb("delete", "delete an account and its mail", "account.verbs:Account.delete",
           """Removes an account and all of its mail. The nodes erase the data from their files
           within the time erasure.deadline (30 days by default).""", (NAME,),
