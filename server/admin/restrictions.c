@@ -35,7 +35,7 @@ static bool has_operator_networks(const Tm__AccountRow *row)
 	return row->n_networks > 0 && !row->networks_by_domain;
 }
 
-static bool has_operator_scope(const Tm__AccountRow *row)
+bool restrictions_has_operator_scope(const Tm__AccountRow *row)
 {
 	return row->scope != TM__LOGIN_SCOPE__SCOPE_ALL && !row->scope_by_domain;
 }
@@ -62,9 +62,10 @@ static const char *refusal_for(const struct restricted_request *q, const Tm__Acc
 		return "this token cannot change or remove the operator's list of networks";
 	if (q->action == ACTION_IMPORT && has_operator_networks(row))
 		return "this token cannot import into an account that is restricted to networks";
-	if (q->change.set_scope && q->change.scope != row->scope && has_operator_scope(row))
+	if (q->change.set_scope && q->change.scope != row->scope &&
+	    restrictions_has_operator_scope(row))
 		return "this token cannot change the scope that the operator has set";
-	if (q->action == ACTION_IMPORT && has_operator_scope(row) &&
+	if (q->action == ACTION_IMPORT && restrictions_has_operator_scope(row) &&
 	    !logins_scope_allows(row->scope, false))
 		return "this token cannot import into an account that may only send";
 	return NULL;
@@ -114,7 +115,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 		q->change.networks_by_domain =
 			q->change.n_networks > 0 && !has_operator_networks(row) &&
 			router_knows(front_router(front_of(p->accounts->loop)), FEATURE_SET_BY);
-		q->change.scope_by_domain = !has_operator_scope(row);
+		q->change.scope_by_domain = !restrictions_has_operator_scope(row);
 		tm__asker__init(&q->expected);
 		q->expected.account = row->id;
 		q->expected.credentials = account_credentials(row);

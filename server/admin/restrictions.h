@@ -10,6 +10,7 @@
 #include "server/admin/pending.h"
 
 bool restrictions_has_operator_block(const Tm__AccountRow *row);
+bool restrictions_has_operator_scope(const Tm__AccountRow *row);
 
 /* Sends a change that a domain token may not make while the operator blocks the account. Answers
  * the request with a refusal, or calls `done` with `p`. The strings of `change` are in the arena of

@@ -133,6 +133,7 @@ def test_a_customer_sees_the_brand_and_plain_words(site: Site, phone: Browser) -
     assert phone.run("() => [document.title, document.querySelector('main a').href]") == [
         "Sign in – " + NAME, HELP]
     phone.until("() => document.querySelector('.brand img').width === 168")
+    assert phone.texts(".brand") == [""]  # the logo is a wordmark
     sign_in(phone, user.name, "pw")
     phone.see("An administrator of " + NAME)
     for page, text in (("audit", "storage: 1 GB"), ("password", "tablet"),
@@ -178,3 +179,48 @@ def test_a_phone_is_set_up_with_a_second_factor(site: Site, phone: Browser, tmp_
     wait_until(lambda: file.exists() and file.stat().st_size)
     secret = mail_payload(file.read_text())["IncomingPassword"]
     site.keep(imapc.Client(*site.address("imap"))).login(user.name, secret)
+
+
+# Returns the links of the menu, and of an account's tabs.
+PAGE_LINKS = "() => [...document.querySelectorAll('nav a[href^=\"#\"]')].map(a => a.hash)"
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("role", ["app", "domain-admin", "support", "read"])
+def test_no_role_is_offered_what_the_server_refuses(site: Site, tmp_path: Path, role: str) -> None:
+    me, blocked, external = site.user(), site.user(), site.user()
+    blocked.put("/access", {"blocked": "Unpaid"})
+    external.put("", {"password": None})
+    site.admin.request("POST", "/domains", {"name": "example.org"})
+    password, is_staff = "pw", role in ("domain-admin", "support")
+    if is_staff:
+        me.put("/role", {"role": role})
+    elif role == "app":
+        password = site.admin.checked("POST", me.page + "/app-passwords", {"name": "x"})["password"]
+    with Browser(tmp_path) as browser:
+        browser.open("http://%s:%d/" % site.address("console") +
+                     ("#token=" + site.tokens["read"] if role == "read" else ""))
+        if role != "read":
+            sign_in(browser, me.name, password)
+        browser.until("() => document.querySelector('nav.menu')")
+        browser.network_log.clear()
+        seen, pages = set(), {"#/me/storage"} if role == "app" else {
+            page_of(blocked.name), "#/domains/example.org"}
+        while pages:
+            seen.add(page := pages.pop())
+            browser.go(page)
+            browser.settle()
+            pages |= set(browser.run(PAGE_LINKS)) - seen
+        assert [entry for entry in browser.network_log if " 40" in entry[1]] == []
+
+        def offers(name: str, control: str) -> bool:
+            browser.go(page_of(name))
+            browser.settle()
+            return bool(browser.has(control))
+
+        if is_staff:
+            assert offers(external.name, "Change quota")
+            assert not offers(external.name, "Rename account")
+            assert offers(blocked.name, "Unblock account") == (role == "support")
+            assert not offers(blocked.name, "Delete account")
+            assert not offers(MASTER, "Change quota")

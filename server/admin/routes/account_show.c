@@ -14,12 +14,14 @@
 #include "server/admin/reports/show_history.h"
 #include "server/admin/reports/show_odd.h"
 #include "server/admin/reports/show_push.h"
+#include "server/admin/restrictions.h"
 #include "server/admin/routes/app_password_routes.h"
 #include "server/admin/routes/binding_routes.h"
 #include "server/admin/routes/factor_routes.h"
 #include "server/admin/routes/forwarding_routes.h"
 #include "server/admin/routes/pause_routes.h"
 #include "server/admin/routes/provider_link_routes.h"
+#include "server/admin/routes/rename_routes.h"
 #include "server/admin/routes/role_route.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
@@ -119,6 +121,35 @@ static bool take_short_name(struct show *s)
 	return true;
 }
 
+/* Lists what the user cannot change in this account although the role would allow it, so that the
+ * console offers no control in vain. Returns NULL if there is nothing. */
+static json_t *locks_json(const struct show *s, const Tm__AccountRow *row)
+{
+	const struct pending *p = s->pending;
+	bool is_domain = s->user.right == ADMIN_DOMAIN;
+	bool is_blocked = is_domain && restrictions_has_operator_block(row);
+	const struct {
+		const char *name;
+		bool applies;
+	} locks[] = {
+		{ "account", (is_domain || s->user.right == ADMIN_SUPPORT) &&
+				     pending_is_privileged(p->accounts, p->name) },
+		{ "access", is_blocked },
+		{ "scope", is_blocked || (is_domain && restrictions_has_operator_scope(row)) },
+		{ "name", is_blocked || row->suspended != TM__SUSPENSION__NOT_SUSPENDED ||
+				  !rename_is_possible(p, row) },
+	};
+	json_t *names = NULL;
+
+	for (size_t i = 0; i < G_N_ELEMENTS(locks); i++) {
+		if (locks[i].applies && names == NULL)
+			names = json_array();
+		if (locks[i].applies)
+			(void)json_array_append_new(names, json_string(locks[i].name));
+	}
+	return names;
+}
+
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct show *s = data;
@@ -160,6 +191,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "paused", pause_names_json(row->paused));
 	set(s, "second_factor", factor_json(row));
 	set(s, "provider_link", provider_link_json(row));
+	set(s, "locked", locks_json(s, row));
 	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "scope", json_string(scope_name(row->scope)));

@@ -205,7 +205,7 @@ static const struct named {
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "suspended:boolean groups:[string] blocked:string names:string networks:[string] "
 	  "scope:" LOGIN_SCOPES " alias:string last_login:time role:" ACCOUNT_ROLES " "
-	  "entry:string detached:boolean departed:Departure" },
+	  "locked:[string] entry:string detached:boolean departed:Departure" },
 	{ "Departure",
 	  "An external `server` has reported that the account's user is disabled or removed. It "
 	  "ends all logins. `entry` in an account is the id of its LDAP entry.",
@@ -314,6 +314,8 @@ static const struct named {
 	{ "Account",
 	  "`odd` lists warnings that need attention; read these first. `password` is true if the "
 	  "account has a password. `blocked` is the reason why the account is blocked, or null. "
+	  "`locked` names what the caller cannot change here despite its role: account, access, "
+	  "scope or name. "
 	  "`networks` lists the networks that logins are allowed from; an empty list allows all "
 	  "networks. `more_sessions` is the number of sessions omitted from `sessions`. `today` "
 	  "covers the time since midnight UTC. `logins`, `failures` (failed logins), `filters` "
@@ -330,7 +332,7 @@ static const struct named {
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "scope*:" LOGIN_SCOPES " "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor origin:string restoring:boolean "
-	  "entry:string detached:boolean departed:Departure "
+	  "locked:[string] entry:string detached:boolean departed:Departure "
 	  "provider_link:ProviderLink paused:[string] pause_forwarding:boolean secured:time? "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "

@@ -74,6 +74,18 @@ static bool is_closed(const Tm__AccountRow *row)
 	return row->restoring || account_binding(row)->removed_by[0] != '\0';
 }
 
+static bool is_known_externally(const struct pending *p, const Tm__AccountRow *row)
+{
+	return account_is_bindable(row) && !is_closed(row) &&
+	       auth_has_external_server(p->accounts->auth);
+}
+
+bool rename_is_possible(const struct pending *p, const Tm__AccountRow *row)
+{
+	return !is_configured(p, p->name) && (!account_is_bound(row) || is_closed(row)) &&
+	       !is_known_externally(p, row);
+}
+
 static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct rename_request *q = data;
@@ -95,8 +107,7 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 		pending_error(p, HTTP_CONFLICT,
 			      "the account has the name of its entry in the LDAP directory; change "
 			      "the entry, or detach the account first");
-	else if (account_is_bindable(row) && !is_closed(row) &&
-		 auth_has_external_server(p->accounts->auth))
+	else if (is_known_externally(p, row))
 		pending_error(p, HTTP_CONFLICT,
 			      "an external server authenticates this account by its name; give the "
 			      "account a password first");

@@ -12,21 +12,21 @@ import { reportText } from './wording.js';
 export const keepDeletedButton = (account, label) =>
   !account.isOwn &&
   may('manage') &&
-  action.mayChange(account) &&
+  action.mayChange(account, 'access') &&
   rowButton(label, 'keeping deleted messages', () =>
     action.setKeepDeleted(account, account.keepDays || KEEP_DELETED_DAYS, account.keepDays),
   );
 
 function settingsCard(account) {
-  const edit = (label, subject, dialog) =>
-    action.mayChange(account) && rowButton(label, subject, () => dialog(account));
+  const edit = (label, subject, dialog, part) =>
+    action.mayChange(account, part) && rowButton(label, subject, () => dialog(account));
   const domain = domainOf(account.name);
   const { limit } = account.quota.storage;
   return card(
     'Settings',
     {},
     facts([
-      ['Name', account.name, edit('Rename', 'account', action.rename)],
+      ['Name', account.name, edit('Rename', 'account', action.rename, 'name')],
       ...account.former_names.map(name => [
         'Former name',
         name,
@@ -46,9 +46,9 @@ function settingsCard(account) {
         : [
             'Login',
             ['Blocked: ', h('bdi', account.blocked)],
-            edit('Unblock', 'account', action.unblock),
+            edit('Unblock', 'account', action.unblock, 'access'),
           ],
-      ['Scope', SCOPES[account.scope ?? 'all'], edit('Change', 'scope', action.setScope)],
+      ['Scope', SCOPES[account.scope ?? 'all'], edit('Change', 'scope', action.setScope, 'scope')],
       [
         'Quota',
         limit == null ? 'No storage limit' : size(limit),
@@ -113,7 +113,7 @@ export const foldersSection = ({ isOwn, folders }) =>
 
 export const deletionCard = account =>
   may('manage') &&
-  account.mayChange &&
+  action.mayChange(account, 'access') &&
   card('Delete this account', {
     about: 'Removes the account and all of its mail.',
     buttons: button('Delete account', () => action.deleteAccount(account), 'destructive'),

@@ -13,7 +13,10 @@ export const baseOf = account => path`accounts/${account.name}`;
 
 // Staff may not change an account whose role has a right that they lack.
 const NEEDED_TO_CHANGE = { operator: 'operate', support: 'operate', 'domain-admin': 'manage' };
-export const mayChange = account => may(NEEDED_TO_CHANGE[account.role] ?? 'help');
+// The server lists the parts that it would refuse for other reasons, such as the operator's block.
+export const mayChange = (account, part) =>
+  may(NEEDED_TO_CHANGE[account.role] ?? 'help') &&
+  !account.locked?.some(lock => lock === 'account' || lock === part);
 
 export async function setPassword(account) {
   if (isSignedInAs(account.name)) {

@@ -4,11 +4,13 @@ import { h } from './dom.js';
 const TIMEOUT_MILLISECONDS = 10000;
 const CONTRAST_MIN = 4.5; // WCAG AA
 const TINT = 0.12; // the share of the accent behind the menu's current entry, as in console.css
+const WORDMARK_RATIO = 2.5; // a logo that is this wide is taken to contain the name
 const DARK = matchMedia('(prefers-color-scheme: dark)');
 const root = document.documentElement;
 
 // The contents of brand.json, in which each value may be null.
 export let brand = {};
+let isWordmark = false;
 
 const name = () => brand.name ?? 'Tidemark';
 const logo = () => brand.logo ?? (brand.name ? null : 'icon.svg');
@@ -16,7 +18,15 @@ const logo = () => brand.logo ?? (brand.name ? null : 'icon.svg');
 export const setTitle = page => (document.title = `${page} – ${name()}`);
 
 export const brandHeader = more =>
-  h('div.brand', h('div', logo() && h('img', { src: logo(), alt: '' }), h('bdi', name())), more);
+  h(
+    'div.brand',
+    h(
+      'div',
+      logo() && h('img', { src: logo(), alt: isWordmark ? name() : '' }),
+      !isWordmark && h('bdi', name()),
+    ),
+    more,
+  );
 
 // Returns a link to the operator's help, or null if there is none.
 export const helpLink = (...content) =>
@@ -71,6 +81,13 @@ export async function loadBrand() {
     .catch(() => ({}));
   document.title = name();
   if (logo()) document.querySelector('link[rel=icon]').href = logo();
+  if (brand.logo) {
+    const image = h('img', { src: brand.logo });
+    await new Promise(resolve => {
+      image.onload = image.onerror = resolve;
+    });
+    isWordmark = image.naturalWidth / image.naturalHeight >= WORDMARK_RATIO;
+  }
   if (!brand.color) return;
   applyColor();
   DARK.addEventListener('change', applyColor);

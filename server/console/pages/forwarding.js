@@ -73,7 +73,11 @@ export function forwardingSection(account) {
   const { to, keep_copy: keepsCopy, available } = account.forwarding;
   const isOn = to.length > 0;
   const mayStop = account.mayChange && !session.app_password;
-  const maySet = mayStop && (account.isOwn ? account.scope !== 'no-send' : may('manage'));
+  const maySet =
+    mayStop &&
+    (account.isOwn
+      ? account.scope !== 'no-send'
+      : may('manage') && !account.locked?.includes('access'));
   const restriction = session.app_password
     ? 'You signed in with an application password. Sign in with your main password to make changes here.'
     : account.isOwn

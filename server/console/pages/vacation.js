@@ -86,7 +86,9 @@ function vacationForm(account, vacation) {
 
 export async function vacationSection(account) {
   const vacation = await get(`${account.base}/vacation`);
+  const isMute = account.isOwn && account.scope === 'no-send';
   return [
+    isMute && notice('info', '', 'This account may not send mail, so it cannot turn the reply on.'),
     !vacation.available &&
       notice(
         'warn',
@@ -101,7 +103,7 @@ export async function vacationSection(account) {
     card(
       'Automatic reply',
       { about: 'Each sender gets it at most once a week.', buttons: stateOf(account, vacation) },
-      account.mayChange
+      account.mayChange && (vacation.isEnabled || !isMute)
         ? vacationForm(account, vacation)
         : facts([
             ['Subject', vacation.subject],
