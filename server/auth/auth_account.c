@@ -516,7 +516,8 @@ static void make(struct auth_attempt *t)
 	t->made = true;
 	if (t->acts_for.bytes != 0)
 		newcomer_find(u, t->peer.front, t->acts_for.at, &asker);
-	else if (sasl_takes_tokens(t->sasl) && binding_directory(t->peer.front) != NULL)
+	else if ((t->provider_user != NULL || sasl_takes_tokens(t->sasl)) &&
+		 binding_directory(t->peer.front) != NULL)
 		newcomer_find_or_make(u, t->peer.front, t->name.at, &asker);
 	else
 		newcomer_make(t->peer.front, t->name.at, &asker);

@@ -255,6 +255,16 @@ def test_it_is_off_until_configured():
     ended(s)
 
 
+def test_a_first_sign_in_creates_the_account_as_a_token_does(site, tmp_path):
+    port, = free_ports(1)
+    s = Server(extra='console: {listen: "127.0.0.1:%d"}\nusers: {url: "%s/", create-accounts: true}'
+               '\n' % (port, site.users.url) + site.provider.section(tmp_path / "secret"))
+    s.start()
+    assert site.provider.sign_in(Console(port), "joe")[0] == 200
+    assert s.admin.checked("GET", "/accounts/joe")["provider_link"]["sub"] == "id-joe"
+    ended(s)
+
+
 def test_flows_and_confirmations_expire(site, tmp_path):
     (port,), provider, clock = free_ports(1), site.provider, Clock(tmp_path)
     s = Server(env=clock.env, extra='console: {listen: "127.0.0.1:%d"}\n' % port +
