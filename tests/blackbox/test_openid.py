@@ -14,6 +14,7 @@ from lib.guard_site import MASTER, Site
 from lib.openid_provider import CLIENT, Provider, new_key
 from lib.ports import free_ports
 from lib.server import Server
+from lib.slapd import LdapSite, Slapd
 from lib.waiting import wait_until
 from logins import bearer, ended
 
@@ -263,6 +264,23 @@ def test_a_first_sign_in_creates_the_account_as_a_token_does(site, tmp_path):
     assert site.provider.sign_in(Console(port), "joe")[0] == 200
     assert s.admin.checked("GET", "/accounts/joe")["provider_link"]["sub"] == "id-joe"
     ended(s)
+
+
+@pytest.mark.ci
+def test_a_removal_from_the_directory_ends_the_session(site):
+    (port,), provider, directory = free_ports(1), site.provider, Slapd()
+    env = {"TIDEMARKD_CONSOLE_LISTEN": "127.0.0.1:%d" % port, "TIDEMARKD_OPENID_CLIENT_ID": CLIENT,
+           "TIDEMARKD_OPENID_ISSUER": provider.url,
+           "TIDEMARKD_OPENID_CLIENT_SECRET_FILE": site.server.path("openid-secret")}
+    try:
+        dn, c = directory.add_user("joe"), Console(port)
+        with LdapSite([directory.url], env=env):
+            assert provider.sign_in(c, "joe@example.org")[0] == 200 and c.is_signed_in()
+            directory.change(dn, "delete")
+            wait_until(lambda: not c.is_signed_in())
+            assert provider.sign_in(c, "joe@example.org")[0] == 403
+    finally:
+        directory.remove()
 
 
 def test_flows_and_confirmations_expire(site, tmp_path):
