@@ -434,6 +434,8 @@ static void on_entry(void *data, const struct users_answer *a)
 	} else if (w->binding.entry[0] == '\0' || binding_directory(w->front) == NULL) {
 		follow_unbound(w, a);
 	} else if (is_bound_entry(w, a) && !w->binding.is_removed) {
+		if (!a->is_cached)
+			witnesses_add(users_witnesses(users_of(w->front)), a->entry, w->name);
 		take_entry(w, a);
 	} else if (a->is_cached && !w->skips_cache && !w->binding.is_removed) {
 		w->skips_cache = true;

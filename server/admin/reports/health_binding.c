@@ -51,7 +51,7 @@ static json_t *newest_notes(const struct health *h)
 static void report_binding_kind(const struct health *h, json_t *notes,
 				const struct binding_check_row *row)
 {
-	g_auto(GStrv) texts = g_new0(char *, json_object_size(notes) + 1);
+	char **texts = g_new0(char *, json_object_size(notes) + 1);
 	size_t count = 0;
 	const char *subject;
 	const json_t *note;
@@ -60,11 +60,12 @@ static void report_binding_kind(const struct health *h, json_t *notes,
 		if (number_in_note(note, NOTE_KIND) == row->kind)
 			texts[count++] =
 				g_strdup(json_string_value(json_array_get(note, NOTE_TEXT)));
-	if (count == 0)
-		return;
 	names_sort(texts, count);
 	g_autofree char *list = g_strjoinv("; ", texts);
 
+	g_strfreev(texts);
+	if (count == 0)
+		return;
 	health_report(h, row->check, 0, 0,
 		      json_sprintf("%s: %s%s", row->title, list,
 				   count >= BINDING_PROBLEMS_MAX ? "; and possibly more" : ""));
