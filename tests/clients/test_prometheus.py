@@ -144,6 +144,8 @@ CASES = {
                             counters("tidemark_sending_limited_total", "limit", account=0)),
     "RelayUnavailable": (counters("tidemark_jmap_mails_total", "outcome", unavailable=1),
                          counters("tidemark_jmap_mails_total", "outcome", sent=9, unavailable=0.1)),
+    "LdapEntriesVanished": ({"tidemark_ldap_vanished" + A: "1x600"},
+                            {"tidemark_ldap_vanished" + A: "0x600"}),
     "PasswordServerDown": (counters("tidemark_users_answers_total", "answer", yes=0, unavailable=1),
                            counters("tidemark_users_answers_total", "answer", no=9, unavailable=1)),
     "MailDeferred": (mail(delivered=90, deferred=10), mail(delivered=99, deferred=1, refused=50),
