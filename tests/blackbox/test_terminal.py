@@ -159,7 +159,7 @@ node finalize --admin 127.0.0.1:{1} -> Finalized
 cluster rotate-key -> was replaced
 cluster restart --node 2 -> Restarted node 2.
 node set-aside --node 2 --admin 127.0.0.1:{1} -> is set aside
-node set-aside --undo --node 2 --admin 127.0.0.1:{1} -> no longer set aside
+node set-aside --undo --node 2 --admin 127.0.0.1:{1} -> is not set aside
 cluster add -> Added node 4.
 node drain --node 4 --admin 127.0.0.1:{1} -> holds no partitions
 cluster drain --node 4 -> holds no partitions
