@@ -14,6 +14,7 @@
 #include "storage/base/random.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,8 @@
 enum {
 	ENDPOINT_TOLD_BYTES = 64,
 	WHY_TOLD_BYTES = COORDINATOR_WHY_MAX_BYTES - ENDPOINT_TOLD_BYTES - 2,
+	SLOWEST_MEMORY_MILLISECONDS = 10 * 1000,
+	SLOWEST_FACTOR = 4,
 };
 enum line_state { LINE_CLOSED, LINE_GREETING, LINE_OPEN };
 
@@ -40,6 +43,10 @@ struct etcd_client {
 	struct buf greeting_body;
 	char greeting_url[ETCD_ENDPOINT_MAX_BYTES + 32];
 	struct etcd_call greeting;
+	uint64_t greeted_ms; /* when it was sent */
+
+	uint64_t slowest_ms;    /* the longest time that a recent answer has taken */
+	uint64_t slowest_at_ms; /* when that answer arrived */
 
 	uint64_t repeats;
 	uint64_t troubled_since_ms;
@@ -111,9 +118,30 @@ static void note_trouble(struct etcd_client *c, const char *why)
 		 WHY_TOLD_BYTES, why);
 }
 
-static void note_answer(struct etcd_client *c)
+static uint64_t recent_slowest_ms(const struct etcd_client *c)
 {
+	return loop_now_ms(c->loop) < c->slowest_at_ms + SLOWEST_MEMORY_MILLISECONDS ? c->slowest_ms
+										     : 0;
+}
+
+static void note_answer(struct etcd_client *c, uint64_t sent_ms)
+{
+	uint64_t now_ms = loop_now_ms(c->loop);
+
 	c->troubled_since_ms = 0;
+	if (now_ms - sent_ms >= recent_slowest_ms(c)) {
+		c->slowest_ms = now_ms - sent_ms;
+		c->slowest_at_ms = now_ms;
+	}
+}
+
+/* While etcd answers slowly, as with a slow disk under its leader, a repeat only adds to its work. */
+static uint64_t attempt_limit_ms(const struct etcd_client *c, unsigned attempts)
+{
+	uint64_t usual_ms = etcd_limit_ms(attempts),
+		 slow_ms = SLOWEST_FACTOR * recent_slowest_ms(c);
+
+	return CLAMP(slow_ms, usual_ms, ETCD_ANSWER_MAX_MILLISECONDS);
 }
 
 /* All that went through it and was not answered is open; it goes out again at once, but for the
@@ -181,7 +209,7 @@ static void greeting_ended(struct etcd_call *call)
 		assert(c->halted);
 		return;
 	}
-	note_answer(c);
+	note_answer(c, c->greeted_ms);
 	if (c->refusals > 0)
 		all_due(c);
 	c->refusals = 0;
@@ -194,7 +222,8 @@ static void greet(struct etcd_client *c)
 	snprintf(c->greeting_url, sizeof(c->greeting_url), "%s/v3/kv/range", endpoint(c));
 	c->greeting.url = c->greeting_url;
 	c->greeting.body = buf_span(&c->greeting_body);
-	c->greeting.limit_ms = etcd_limit_ms(c->refusals / c->options.endpoints->count);
+	c->greeting.limit_ms = attempt_limit_ms(c, c->refusals / c->options.endpoints->count);
+	c->greeted_ms = loop_now_ms(c->loop);
 	c->greeting.reply_max_bytes = ETCD_ANSWER_MAX_BYTES;
 	c->greeting.may_connect = true;
 	c->greeting.ended = greeting_ended;
@@ -242,6 +271,7 @@ static void request_ended(struct etcd_call *call)
 	struct etcd_client *c = r->client;
 	struct buf body = call->reply;
 	struct etcd_reply reply = { call->status, buf_span(&body) };
+	uint64_t sent_ms = r->sent_ms; /* take() may free the request. */
 
 	call->reply = (struct buf){ 0 };
 	if (call->status == 0) {
@@ -252,7 +282,7 @@ static void request_ended(struct etcd_call *call)
 	} else {
 		unlink_request(c, r);
 		if (r->take(r, &reply, r->floor)) {
-			note_answer(c);
+			note_answer(c, sent_ms);
 		} else {
 			struct etcd_error e = etcd_take_error(&reply);
 
@@ -272,7 +302,8 @@ static void send_request(struct etcd_client *c, struct etcd_request *r)
 	snprintf(r->url, sizeof(r->url), "%s%s", endpoint(c), r->path);
 	r->call.url = r->url;
 	r->call.body = buf_span(&r->body);
-	r->call.limit_ms = etcd_limit_ms(r->attempts);
+	r->call.limit_ms = attempt_limit_ms(c, r->attempts);
+	r->sent_ms = loop_now_ms(c->loop);
 	r->call.reply_max_bytes = ETCD_ANSWER_MAX_BYTES;
 	r->call.may_connect = false;
 	r->call.ended = request_ended;

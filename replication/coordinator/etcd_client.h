@@ -44,7 +44,7 @@ struct etcd_request {
 	/* Private to etcd_client.c. */
 	struct etcd_client *client;
 	struct etcd_request *next;
-	uint64_t due_ms;
+	uint64_t due_ms, sent_ms;
 	uint64_t floor;
 	char url[ETCD_ENDPOINT_MAX_BYTES + 32];
 	struct etcd_call call;

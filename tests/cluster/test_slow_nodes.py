@@ -167,7 +167,7 @@ def test_a_slow_disk_under_the_leader_of_etcd(make_cluster, seconds):
     """The machine's node and its member of etcd share the disk."""
     if not shutil.which("strace"):
         pytest.skip("strace is not installed")
-    cluster = make_cluster(etcd=3, partitions=64, env=slowness.environment())
+    cluster = make_cluster(etcd=3, partitions=256, env=slowness.environment())
     cluster.wait_spread()
     node = cluster.etcd_leader()
     member = next(e for e in cluster.status()["etcd"] if e["id"] == node)

@@ -410,6 +410,17 @@ def test_a_slow_way_is_no_reason_for_doubles(etcd, cluster, proxy):
     assert etcd.value("part/00000")["version"] == 4
 
 
+def test_requests_to_a_slow_etcd_are_not_repeated(etcd, cluster, proxy):
+    p = proxy(etcd.port())
+    a = cluster(etcd, urls=p.url)
+    repeats = []
+    for version, delay in (2, 0.3), (3, 0.6):
+        p.delay = delay  # in each direction
+        a.ask("swap", 0, version, 1, "2", what="swapped")
+        repeats.append(a.status()["repeats"])
+    assert repeats[0] == repeats[1]
+
+
 def test_connecting_may_take_longer_than_a_second(etcd, node, cluster, proxy):
     p = proxy(etcd.port())
     a = cluster(etcd)
