@@ -135,7 +135,7 @@ static void note_answer(struct etcd_client *c, uint64_t sent_ms)
 	}
 }
 
-/* While etcd answers slowly, as with a slow disk under its leader, a repeat only adds to its work. */
+/* While etcd is slow, as with a slow disk under its leader, a repeat only adds to its work. */
 static uint64_t attempt_limit_ms(const struct etcd_client *c, unsigned attempts)
 {
 	uint64_t usual_ms = etcd_limit_ms(attempts),
