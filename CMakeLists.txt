@@ -332,7 +332,7 @@ include(server/console/files.cmake)
 room(server/status USES storage/bodies server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
 	storage/cold storage/datadir storage/erase storage/scrub replication/packer storage/objects
-	storage/pack storage/packer storage/backup)
+	storage/pack storage/packer storage/backup storage/state)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)

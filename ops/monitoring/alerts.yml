@@ -897,6 +897,22 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpushfailing
           procedure_url: file:///usr/share/doc/tidemark/docs/jmap-and-push.md#monitoring-web-push
 
+      - alert: TidemarkQueueIsStuck
+        expr: >-
+          max by (job, account, folder) (tidemark_queue_oldest_job_seconds{folder="INBOX"}) > 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of the queue {{ $labels.account }} has waited for
+            {{ $value | humanizeDuration }}"
+          condition: The oldest job in a queue's INBOX arrived more than an hour ago.
+          description: >-
+            The workers are down or too slow, or a job keeps failing. Run `tidemark account show`
+            to see the depth and the sessions. This rule is an example: raise its limit if you
+            delay jobs for longer, and add your other folders.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkqueueisstuck
+          procedure_url: file:///usr/share/doc/tidemark/docs/queues.md#the-queue-setting
+
       - alert: TidemarkSearchIndexBehind
         expr: tidemark_search_index_behind_seconds > 3600
         for: 15m

@@ -9,6 +9,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/base/metrics.h"
 #include "storage/base/time_units.h"
 #include "storage/base/workpool.h"
 #include "storage/change/upload_table.h"
@@ -42,6 +43,8 @@ struct body_walk {
 	bool has_cursor; /* it has stopped after the body `cursor` */
 	guid cursor;
 	int64_t oldest; /* its start, or the time of the oldest body that it has seen */
+	int64_t start;
+	int64_t oldest_job; /* the time of the oldest job's body that it has seen; 0: none */
 };
 
 /* One look at state/, on a loader. Own memory, because it outlives no loop but may outlive a round
@@ -57,11 +60,13 @@ struct search {
 	int64_t bodies_before, results_before, lasting_before; /* unix seconds */
 	int64_t uploads_before; /* JMAP uploads have a quota, and need not be deleted early */
 	int64_t history_before;
+	int64_t jobs_before;
 	int64_t departures_before, receipts_before;
 	int64_t expiry_time;  /* as in HistoryForgotten */
 	bool spares_receipts; /* That record would delete them early, so only an erasure gets it. */
 	bool look_at_results; /* and at histories */
 	bool look_at_bodies;
+	bool only_bodies;                /* JA5 */
 	bool is_early;                   /* since much waits */
 	struct janitor_erasure *erasure; /* NULL: the round is not part of one */
 
@@ -74,6 +79,7 @@ struct search {
 	guid bodies[JANITOR_BODIES_MAX];
 	uint8_t body_kinds[JANITOR_BODIES_MAX]; /* enum body_kind */
 	int64_t body_times[JANITOR_BODIES_MAX];
+	bool is_job[JANITOR_BODIES_MAX];
 	client_id clients[JANITOR_RESULTS_MAX];
 	uint64_t numbers[JANITOR_RESULTS_MAX];
 	bool keeps_result[JANITOR_RESULTS_MAX]; /* CLIENT_ANONYMOUS */
@@ -88,6 +94,7 @@ struct janitor {
 	struct search *searching; /* a loader has it */
 	struct search *found;     /* waits for evaluation */
 	bool at_once;             /* the last round was full */
+	bool may_continue;        /* that round has advanced `walk` */
 	log_seq last;             /* of our newest record */
 	uint64_t next_ms;         /* 0: not set yet */
 	uint64_t next_results_ms;
@@ -136,6 +143,12 @@ static int found_body(void *data, guid g, const struct candidate_row *row)
 {
 	struct search *s = data;
 	int64_t before = row->uploader != 0 ? s->uploads_before : s->bodies_before;
+
+	if (row->is_job) {
+		before = s->jobs_before;
+		if (s->walk.oldest_job == 0 || row->when < s->walk.oldest_job)
+			s->walk.oldest_job = row->when;
+	}
 	enum body_kind kind = row->when < before ? BODY_EXPIRED : BODY_IGNORED;
 
 	if (row->when < s->walk.oldest)
@@ -151,6 +164,7 @@ static int found_body(void *data, guid g, const struct candidate_row *row)
 	}
 	s->body_kinds[s->body_count] = (uint8_t)kind;
 	s->body_times[s->body_count] = row->when;
+	s->is_job[s->body_count] = row->is_job;
 	s->chunks += row->chunks + row->shape_chunks;
 	s->bodies[s->body_count++] = g;
 	return OK;
@@ -272,7 +286,7 @@ static int look(struct search *s)
 		rc = janitor_erasure_begin_scan(s->erasure, snapshot);
 	if (rc == OK && s->look_at_bodies)
 		rc = walk_bodies(s, snapshot);
-	if (rc == OK)
+	if (rc == OK && !s->only_bodies)
 		rc = store_purges(snapshot, s->partition, found_purge, s);
 	if (rc == OK)
 		rc = cut_slices(s, snapshot);
@@ -334,6 +348,16 @@ static void end_erasure_scan(const struct search *s)
 					 s->more_results);
 }
 
+/* Tells the evaluation how far the collection of jobs is behind (S14). A job that was removed
+ * shortly before the walk may have had no row yet. */
+static void note_oldest_job(struct accounts *all, const struct body_walk *w)
+{
+	if (w->oldest_job != 0 && (!w->has_cursor || all->oldest_job == 0))
+		all->oldest_job = w->oldest_job;
+	else if (!w->has_cursor)
+		all->oldest_job = all->newest_job + JOB_OVERDUE_SECONDS < w->start ? 0 : w->start;
+}
+
 static void deliver(struct message *m, void *receiver)
 {
 	struct search *s = search_of(m);
@@ -347,8 +371,10 @@ static void deliver(struct message *m, void *receiver)
 	else if (s->result != OK)
 		log_warn("garbage collection scan failed; will retry", LOG_PARTITION(p->id),
 			 LOG_ERR(s->result));
-	if (s->result == OK && s->look_at_bodies && s->erasure == NULL)
+	if (s->result == OK && s->look_at_bodies && s->erasure == NULL) {
 		j->walk = s->walk;
+		note_oldest_job(&p->accounts, &s->walk);
+	}
 	if (s->result == OK && found_nothing(s))
 		end_erasure_scan(s);
 	if (s->result != OK || found_nothing(s)) {
@@ -384,6 +410,12 @@ static Tm__Record *new_record(struct arena *a, Tm__Record__WhatCase what, void *
 	return r;
 }
 
+static void forget_upload_of_job(struct upload_table *t, guid g, int64_t before)
+{
+	if (upload_table_use(t, g) == UPLOAD_FINISHED && upload_table_last_stored(t, g) < before)
+		upload_table_forget(t, (ProtobufCBinaryData){ sizeof(g.b), g.b });
+}
+
 /* JA1 */
 static Tm__Record *evaluate_bodies(const struct partition *p, struct search *s, struct arena *a)
 {
@@ -393,8 +425,12 @@ static Tm__Record *evaluate_bodies(const struct partition *p, struct search *s, 
 	r->guids = alloc(a, s->body_count, sizeof(*r->guids));
 	for (size_t i = 0; i < s->body_count; i++) {
 		const guid *g = &s->bodies[i];
+
+		if (s->is_job[i])
+			forget_upload_of_job(p->accounts.uploads, *g, s->jobs_before);
 		bool is_needed = upload_table_has(p->accounts.uploads, *g) ||
-				 (s->is_early && gone_rows_has_body(p->owner->node->db->gone, *g));
+				 ((s->is_early || s->is_job[i]) &&
+				  gone_rows_has_body(p->owner->node->db->gone, *g));
 
 		if (s->erasure != NULL)
 			is_needed = !janitor_erasure_collects(s->erasure, *g, s->body_kinds[i],
@@ -402,6 +438,7 @@ static Tm__Record *evaluate_bodies(const struct partition *p, struct search *s, 
 		if (is_needed)
 			continue;
 		r->guids[r->n_guids++] = copy(a, g->b, sizeof(g->b));
+		counter_add(p->owner->node->freed_jobs, s->is_job[i]);
 	}
 	return r->n_guids == 0 ? NULL : new_record(a, TM__RECORD__WHAT_BODIES_COLLECTED, r);
 }
@@ -493,6 +530,7 @@ Tm__Change *janitor_evaluate(struct janitor *j, struct arena *a)
 	for (size_t i = 0; i < s->history_count; i++)
 		c->records[c->n_records++] = evaluate_history(s, s->histories[i], a);
 	j->at_once = (s->more || s->more_results) && c->n_records > 0;
+	j->may_continue = s->look_at_bodies && s->erasure == NULL;
 	if (s->more_results)
 		j->next_results_ms = 0;
 	end_erasure_scan(s);
@@ -500,11 +538,6 @@ Tm__Change *janitor_evaluate(struct janitor *j, struct arena *a)
 	free(s);
 	CRASH_POINT("janitor.evaluated");
 	return c->n_records == 0 ? NULL : c;
-}
-
-void janitor_proposed(struct janitor *j, log_seq seq)
-{
-	j->last = seq;
 }
 
 /* ---- rounds ---- */
@@ -574,6 +607,8 @@ static void set_cutoffs(const struct janitor *j, struct search *s, int64_t now)
 	s->is_early = !lacks_room(j) && much_waits(j);
 	s->bodies_before = is_hurried(j) ? now - BODY_COLLECT_SHORT_SECONDS : usual;
 	s->uploads_before = s->is_early ? usual : s->bodies_before;
+	s->jobs_before = MAX(s->bodies_before,
+			     now - TEST_BOUND("TIDEMARK_JOB_COLLECT_SECONDS", JOB_COLLECT_SECONDS));
 	s->results_before =
 		expiry_cutoff(or_default(j->options->dedup_seconds, DEDUP_KEEP_SECONDS));
 	s->lasting_before = expiry_cutoff(DEDUP_LASTING_SECONDS);
@@ -593,7 +628,12 @@ static bool may_have_expired(const struct body_walk *last, int64_t before, int64
 	return last->has_cursor || last->oldest < before || now < last->oldest;
 }
 
-static void begin(struct janitor *j, uint64_t now_ms)
+static bool jobs_wait(const struct janitor *j)
+{
+	return j->partition->accounts.oldest_job != 0;
+}
+
+static void begin(struct janitor *j, uint64_t now_ms, bool only_bodies)
 {
 	struct partition *p = j->partition;
 	const struct janitor_options *o = j->options;
@@ -607,11 +647,13 @@ static void begin(struct janitor *j, uint64_t now_ms)
 	s->janitor = j;
 	s->partition = p->id;
 	s->store = p->owner->node->db->store;
-	s->erasure = janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
+	s->only_bodies = only_bodies;
+	s->erasure = !only_bodies && janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
 	set_cutoffs(j, s, now);
-	s->look_at_bodies = may_have_expired(&j->walk, s->bodies_before, now) || s->erasure != NULL;
-	s->walk = j->walk.has_cursor ? j->walk : (struct body_walk){ .oldest = now };
-	s->look_at_results = now_ms >= j->next_results_ms || s->erasure != NULL;
+	s->look_at_bodies = may_have_expired(&j->walk, s->bodies_before, now) || jobs_wait(j) ||
+			    s->erasure != NULL;
+	s->walk = j->walk.has_cursor ? j->walk : (struct body_walk){ .oldest = now, .start = now };
+	s->look_at_results = !only_bodies && (now_ms >= j->next_results_ms || s->erasure != NULL);
 	if (workpool_offer(p->owner->node->loaders, &s->job) != OK) {
 		free(s); /* a full pool: with the next tick */
 		return;
@@ -624,13 +666,20 @@ static void begin(struct janitor *j, uint64_t now_ms)
 							 JANITOR_RESULTS_INTERVAL_MILLISECONDS);
 }
 
+void janitor_proposed(struct janitor *j, log_seq seq)
+{
+	j->last = seq;
+	if (j->walk.has_cursor && j->walk.oldest_job != 0 && j->may_continue) /* JA5 */
+		begin(j, owner_now_ms(j->partition->owner), true);
+}
+
 void janitor_tick(struct janitor *j, uint64_t now_ms)
 {
 	uint32_t interval_ms = or_default(j->options->interval_ms, JANITOR_INTERVAL_MILLISECONDS);
 
 	if (j->next_ms == 0) /* not all partitions at the same moment */
 		j->next_ms = now_ms + interval_ms / SPREAD * (1 + j->partition->id.v % SPREAD);
-	if (is_hurried(j) && j->next_ms > now_ms + JANITOR_HURRY_MILLISECONDS)
+	if ((is_hurried(j) || jobs_wait(j)) && j->next_ms > now_ms + JANITOR_HURRY_MILLISECONDS)
 		j->next_ms = now_ms + JANITOR_HURRY_MILLISECONDS;
 	if (j->searching != NULL || j->found != NULL)
 		return;
@@ -642,7 +691,7 @@ void janitor_tick(struct janitor *j, uint64_t now_ms)
 		return;
 	}
 	if (j->at_once || now_ms >= j->next_ms || janitor_erasure_is_due(&j->erasure, now_ms))
-		begin(j, now_ms);
+		begin(j, now_ms, false);
 }
 
 bool janitor_erase(struct janitor *j, uint32_t age_seconds, uint64_t *ticket)

@@ -447,7 +447,9 @@ static void begin_accounts(struct partition *p, struct read_job *j)
 {
 	const struct db *db = p->owner->node->db;
 
-	if (!read_found_member(p, j))
+	if (j->read->accounts->loaded_queues)
+		read_loaded_queues(p, j);
+	else if (!read_found_member(p, j))
 		read_begin_run(p, j,
 			       accounts_reader_new(j->read->accounts, db->store, db->flusher,
 						   node_quotas(p->owner->node), p->accounts.domains,

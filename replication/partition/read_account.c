@@ -440,6 +440,33 @@ void read_quota(struct partition *p, const struct account *a, struct read_job *j
 	arena_reset(arena);
 }
 
+void read_loaded_queues(struct partition *p, struct read_job *j)
+{
+	Tm__ReadFrame f = TM__READ_FRAME__INIT;
+	Tm__AccountList list = TM__ACCOUNT_LIST__INIT;
+	struct arena *arena = &p->owner->arena;
+	GHashTableIter it;
+	gpointer value;
+
+	g_hash_table_iter_init(&it, p->accounts.by_id);
+	while (list.n_accounts < ACCOUNTS_PAGE_MAX && g_hash_table_iter_next(&it, NULL, &value)) {
+		const struct account *a = value;
+
+		if (!a->usage.is_queue)
+			continue;
+		Tm__ListedAccount *one = arena_alloc(arena, sizeof(*one));
+
+		tm__listed_account__init(one);
+		one->name = a->name;
+		list.accounts = arena_more(arena, list.accounts, list.n_accounts, sizeof(one));
+		list.accounts[list.n_accounts++] = one;
+	}
+	f.accounts = &list;
+	f.end = true;
+	read_send_frame(j, &f);
+	arena_reset(arena);
+}
+
 /* Who may neither look it up nor read it is not told that it exists. */
 static void end_unshared(struct read_job *j, unsigned rights)
 {

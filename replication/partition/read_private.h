@@ -53,6 +53,7 @@ void read_metadata(struct partition *p, struct account *a, struct read_job *j);
 /* Ends a read of ReadAccount.name that the account does not answer to, and returns true. */
 bool read_refuses_name(struct partition *p, const struct account *a, struct read_job *j);
 void read_account_row(const struct partition *p, struct account *a, struct read_job *j);
+void read_loaded_queues(struct partition *p, struct read_job *j);
 void read_quota(struct partition *p, const struct account *a, struct read_job *j);
 /* The account's mailboxes as the caller sees them; in the owner's arena. False: they have to be
  * loaded first. */

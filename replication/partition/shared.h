@@ -155,6 +155,7 @@ struct node {
 	struct counter *ops[NODE_OP_KINDS]; /* by Tm__Op.what_case; NULL: nobody counts */
 	struct counter *reads;
 	struct counter *over_quota;
+	struct counter *freed_jobs;
 
 	/* Anyone. */
 	_Atomic unsigned protocol;     /* node_knows(). Alone: this program's */

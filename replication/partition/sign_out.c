@@ -152,7 +152,8 @@ void sign_out_applied(struct partition *p, const Tm__Record *r, bool now)
 		what.account.v = r->account_deleted->account;
 	} else if (r->what_case == TM__RECORD__WHAT_ACCOUNT_CHANGED &&
 		   !r->account_changed->same_credentials &&
-		   r->account_changed->usage == NULL) { /* else it is new */
+		   (r->account_changed->usage == NULL ||
+		    r->account_changed->partition == NULL)) { /* else it is new */
 		what.account.v = r->account_changed->row->id;
 		what.credentials = account_credentials(r->account_changed->row);
 	} else {

@@ -15,6 +15,7 @@
 #ifndef SERVER_AUTH_AUTH_H
 #define SERVER_AUTH_AUTH_H
 
+#include "proto/row.pb-c.h"
 #include "server/auth/credential.h"
 #include "server/net/meter.h"
 #include "server/net/tls.h"
@@ -129,6 +130,9 @@ enum auth_outcome {
 	AUTH_TOO_MANY,    /* NO [LIMIT]: not looked at, others wait already */
 };
 
+/* Returns an account's own rate limits. The configured ones do not apply to a queue. */
+struct meter_limits auth_own_limits(const Tm__AccountRow *row);
+
 /* Who has logged in. All of it but the name is what later ops and reads show (Tm__Asker). */
 struct auth_account {
 	struct span name; /* the current name; lower case, NFC */
@@ -141,6 +145,7 @@ struct auth_account {
 	char *const *own_names;     /* that begin as others' (namespaces.h); ends with NULL */
 	unsigned names;             /* as in AccountRow */
 	struct meter_limits limits; /* its own */
+	bool is_queue;              /* it may have more sessions */
 	bool imports;           /* it is a tool that brings the account's mail (import_secret.h) */
 	struct span last_words; /* of the server, in base64; only for who takes them */
 	const char *master;     /* The master user who logged in to the account, or NULL. */

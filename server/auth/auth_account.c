@@ -99,8 +99,19 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 					.access_version = row->access_version,
 					.has_second_factor = row->second_factor != NULL,
 					.has_password = t->has_password,
-					.limits = { row->commands_max, row->traffic_max },
+					.limits = auth_own_limits(row),
+					.is_queue = row->queue != NULL,
 					.own_names = t->own_names };
+}
+
+struct meter_limits auth_own_limits(const Tm__AccountRow *row)
+{
+	uint64_t preset = row->queue != NULL ? METER_NONE : METER_PRESET;
+
+	return (struct meter_limits){
+		row->commands_max == METER_PRESET ? preset : row->commands_max,
+		row->traffic_max == METER_PRESET ? preset : row->traffic_max
+	};
 }
 
 void attempt_take_own_names(struct auth_attempt *t, const Tm__ReadFrame *f)

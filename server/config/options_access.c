@@ -248,14 +248,15 @@ static const struct option rows[] = {
 	{ "limits.sessions-per-account", OPTION_NUMBER, AT(limits.sessions_per_account), .min = 1,
 	  .max = 10000000, .preset = "200", .reloadable = true,
 	  .doc = "Maximum number of concurrent sessions of one account on this node, of all "
-		 "services; by JMAP each connection is one. A mail client opens one to ten." },
+		 "services; by JMAP each connection is one. A mail client opens one to ten. A "
+		 "queue may have 25 times as many." },
 	{ "limits.commands", OPTION_NUMBER, AT(limits.commands), .max = 1000000, .preset = "0",
 	  .reloadable = true,
 	  .doc = "Rate limit: commands per second that all clients of one account together may "
 		 "send to one service (IMAP, JMAP, POP3, ManageSieve) on this node, averaged over "
 		 "a minute. Responses to clients over the limit are delayed. 0 means no limit. "
-		 "Mail clients never reach 1000; applications that use mailboxes as queues may "
-		 "need more. This limit and limits.traffic can be overridden per account (tidemark "
+		 "Mail clients never reach 1000, and queues are exempt. "
+		 "This limit and limits.traffic can be overridden per account (tidemark "
 		 "account limits). Newly generated configurations set 2000." },
 	{ "limits.traffic", OPTION_SIZE, AT(limits.traffic), .max = (uint64_t)1 << 60,
 	  .preset = "0", .reloadable = true,

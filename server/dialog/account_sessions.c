@@ -1,5 +1,7 @@
 #include "server/dialog/account_sessions.h"
 
+#include "storage/base/limits.h"
+
 #include <assert.h>
 #include <glib.h>
 #include <pthread.h>
@@ -57,11 +59,12 @@ static struct used *used_of(const struct account_sessions *a, const char *accoun
 	return u;
 }
 
-bool account_sessions_enter(struct account_sessions *a, const char *account)
+bool account_sessions_enter(struct account_sessions *a, const char *account, bool is_queue)
 {
 	(void)pthread_mutex_lock(&a->lock);
 	const struct used *had = g_hash_table_lookup(a->used, account);
-	bool may = (had == NULL ? 0 : had->sessions) < a->max;
+	bool may =
+		(had == NULL ? 0 : had->sessions) / (is_queue ? QUEUE_SESSIONS_FACTOR : 1) < a->max;
 	if (may)
 		used_of(a, account)->sessions++;
 	(void)pthread_mutex_unlock(&a->lock);

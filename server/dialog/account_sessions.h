@@ -17,7 +17,7 @@ void account_sessions_free(struct account_sessions **a);
 void account_sessions_set_max(struct account_sessions *a, uint64_t max);
 
 /* One more; false: it has as many as it may. */
-bool account_sessions_enter(struct account_sessions *a, const char *account);
+bool account_sessions_enter(struct account_sessions *a, const char *account, bool is_queue);
 void account_sessions_leave(struct account_sessions *a, const char *account);
 
 #endif

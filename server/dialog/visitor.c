@@ -70,7 +70,7 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	char address[CONN_ADDRESS_BYTES];
 	char *name = g_strndup(who->name.at, who->name.bytes);
 	char *key = g_strndup(who->key.at, who->key.bytes);
-	bool may = account_sessions_enter(v->sessions, key);
+	bool may = account_sessions_enter(v->sessions, key, who->is_queue);
 
 	assert(v->account == NULL);
 	if (!v->resumed || !may)

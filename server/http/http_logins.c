@@ -15,6 +15,7 @@ struct login {
 	uint64_t credentials;
 	struct credential credential;
 	struct meter_limits limits;
+	bool is_queue;
 	GList link;       /* in `oldest` */
 	char *master;     /* as in struct auth_account */
 	const char *name; /* follows the key in `account` */
@@ -109,7 +110,8 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 					      .id = one->id,
 					      .credentials = one->credentials,
 					      .credential = one->credential,
-					      .limits = one->limits };
+					      .limits = one->limits,
+					      .is_queue = one->is_queue };
 		if (one->master != NULL)
 			ret->master = arena_strdup(a, span_str(one->master));
 		*until_ms = MIN(one->until_ms, one->trusted_until_ms);
@@ -134,6 +136,7 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 	one->credentials = who->credentials;
 	one->credential = who->credential;
 	one->limits = who->limits;
+	one->is_queue = who->is_queue;
 	one->master = g_strdup(who->master);
 	one->link.data = one;
 	(void)pthread_mutex_lock(&l->lock);

@@ -20,6 +20,7 @@
 #include "server/jobs/keep_sweep.h"
 #include "server/jobs/kept_sweep.h"
 #include "server/jobs/name_sweep.h"
+#include "server/jobs/queue_sweep.h"
 #include "server/jobs/quota_warning.h"
 #include "server/jobs/settle_sweep.h"
 #include "server/jobs/share_sweep.h"
@@ -58,6 +59,7 @@
 #include "server/status/node_metrics.h"
 #include "server/status/node_summary.h"
 #include "server/status/process_metrics.h"
+#include "server/status/queue_metrics.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
 #include "server/status/systemd.h"
@@ -279,9 +281,9 @@ static int open_auth(struct server *s)
 static void open_sweeps(struct server *s)
 {
 	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
-		share_sweep_new, stale_name_sweep_new, domain_sweep_new,
-		guest_sweep_new, settle_sweep_new,     keep_sweep_new,
-		kept_sweep_new,  quota_sweep_new,      entry_sweep_new,
+		share_sweep_new,  stale_name_sweep_new, domain_sweep_new, guest_sweep_new,
+		settle_sweep_new, keep_sweep_new,       kept_sweep_new,   quota_sweep_new,
+		entry_sweep_new,  queue_sweep_new,
 	};
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)
@@ -428,6 +430,7 @@ static int open_all(struct server *s)
 	s->reach = reach_new(s->node);
 	s->site = main_site_new(s->node, &s->config, s->metrics);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
+	s->queue_metrics = queue_metrics_new(s->metrics, s->node);
 	open_services(s);
 	server_set_limits(&s->config, s->net, s->imap);
 	server_set_quotas(&s->config, s->node, s->lmtp);
@@ -634,6 +637,7 @@ void server_close(struct server **ss)
 	reach_free(&s->reach);
 	main_site_free(&s->site);
 	account_metrics_free(&s->account_metrics);
+	queue_metrics_free(&s->queue_metrics);
 	server_free_reloaded(s);
 	config_free(&s->config);
 	free(s->loops);

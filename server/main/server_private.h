@@ -35,6 +35,7 @@ struct server {
 	struct metrics *metrics;
 	struct cluster_metrics *cluster_metrics;
 	struct account_metrics *account_metrics;
+	struct queue_metrics *queue_metrics;
 	struct reach *reach;
 	struct activity *activity;
 	struct limited *limited;
@@ -47,7 +48,7 @@ struct server {
 	struct loop **loops;
 	unsigned loop_count;
 	struct front **fronts;
-	struct sweep *sweeps[9];
+	struct sweep *sweeps[10];
 	struct sweep *erase_sweep, *name_sweep;
 	struct net *net;
 	struct users *users; /* NULL: this server alone knows its accounts */

@@ -365,6 +365,9 @@ static void count_ops(struct metrics *m, struct node *n)
 	}
 	n->reads = metrics_counter(m, "tidemark_reads_total", "",
 				   "Reads received by partitions of this node.");
+	n->freed_jobs = metrics_counter(
+		m, "tidemark_queue_freed_jobs_total", "",
+		"Removed jobs of queues whose bodies this node has deleted as their leader.");
 	n->over_quota = metrics_counter(m, "tidemark_over_quota_total", "",
 					"Changes and new messages refused because the account is "
 					"over quota. Rises steadily if a client keeps retrying.");

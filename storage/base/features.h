@@ -108,6 +108,7 @@ enum feature {
 	FEATURE_DISKS = 12,        /* nodes report their disks, and can have weights */
 	FEATURE_FILE_GROUPS = 12,  /* compressed files have the bodies of one group of accounts */
 	FEATURE_OPENID = 12,       /* accounts are linked to users of an identity provider */
+	FEATURE_QUEUES = 12,       /* accounts can be marked as queues */
 	PROTOCOL_NEWEST = 12,      /* the highest version above */
 };
 

@@ -256,6 +256,8 @@ enum {
 	UPLOAD_QUIET_SECONDS = SESSION_LITERAL_STALL_MAX_SECONDS + 30, /* client must have gone */
 	WASTE_SLOTS = 10,                     /* deleted bodies and uploads count so many, */
 	WASTE_SLOT_SECONDS = 15,              /* of this length */
+	JOB_COLLECT_SECONDS = 5,              /* for the body of a job that a queue has removed */
+	JOB_OVERDUE_SECONDS = 60,             /* after that, such bodies count as waste (S14) */
 	BODY_COLLECT_SHORT_SECONDS = 60,      /* on a full disk */
 	FLUSH_SHORT_SECONDS = 20,             /* ... until what was deleted is flushed */
 	INDEX_BATCH_MESSAGES = 1000,          /* of a mailbox, into the search index at a time; */
@@ -315,6 +317,9 @@ enum {
 	/* The admin port, about the cluster. */
 	CLUSTER_VIEW_MILLISECONDS = 2000,     /* a loop that does not answer by then is stuck */
 	CLUSTER_FIGURES_MILLISECONDS = 1000,  /* how old what /metrics shows may be */
+	QUEUE_KEYWORD_SECONDS = 120,          /* an unused keyword stays one to two times as long */
+	QUEUE_SESSIONS_FACTOR = 25,           /* times limits.sessions-per-account */
+	QUEUE_FOLDERS_MAX = 50,               /* that are reported of one queue, the oldest first */
 	ACCOUNT_FIGURES_MILLISECONDS = 60000, /* of accounts, which all are looked at */
 	CLUSTER_WISH_MILLISECONDS = 10 * 1000,
 	NODE_REACHED_MILLISECONDS = 2000, /* a peer that has not answered for so long is away */

@@ -40,6 +40,7 @@ static void mailbox_free(gpointer data)
 	mailbox_set_rights(m, NULL);
 	g_clear_pointer(&m->former, g_array_unref);
 	uidset_free(&m->copied);
+	free(m->used_keywords);
 	g_free(m->new_copies);
 	g_free(m->name);
 	g_free(m);
@@ -511,7 +512,8 @@ struct usage usage_of_row(const Tm__UsageRow *row)
 			       .listseq = row->listseq,
 			       .number = row->number,
 			       .since = row->since,
-			       .warned = row->warned };
+			       .warned = row->warned,
+			       .is_queue = row->queue };
 }
 
 struct usage account_usage_now(const struct account *a)

@@ -67,6 +67,7 @@ struct mailbox {
 	log_seq placed;              /* likewise, which messages it has without \Deleted */
 	uint64_t deleted_after; /* 1 + those with \Deleted after its last record; 0: not known */
 	struct flag_run flag_run;
+	bool *used_keywords;          /* by slot, since a queue last dropped some; or NULL */
 	struct mailbox *next_touched; /* list of the batch */
 };
 
@@ -77,6 +78,7 @@ struct usage {
 	uint64_t number; /* these two: number.h */
 	uint64_t since;
 	uint32_t warned; /* warned.h */
+	bool is_queue;
 };
 
 /* A note that somebody may share something with the account: his number, and his listseq when that
@@ -108,8 +110,9 @@ struct account {
 	uint64_t loaded_number;  /* `number` when the account was loaded (new_copies.h) */
 	struct usage work_usage; /* valid while has_work, as is the next */
 	uint64_t work_number;
-	struct quota quota; /* its own limits */
-	struct waste waste; /* as the leader knows it */
+	struct quota quota;        /* its own limits */
+	struct waste waste;        /* as the leader knows it */
+	struct waste removed_jobs; /* of a queue, in addition */
 	struct undelivered undelivered;
 	bool has_work;
 	bool names_in_flight; /* a batch that changes names is in flight: nothing else meanwhile */

@@ -40,6 +40,10 @@ struct accounts {
 	struct directory *directory;   /* committed */
 	struct domain_filter *domains; /* committed; readers may hold references */
 	struct waste waste;            /* of all accounts */
+
+	/* The bodies of the jobs that queues have removed. The times are unix seconds. */
+	int64_t oldest_job; /* no earlier removal waits for the janitor; 0: none does */
+	int64_t newest_job; /* the last removal */
 };
 
 void accounts_open(struct accounts *a);

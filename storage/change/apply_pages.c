@@ -206,6 +206,13 @@ static int take_out(struct mailbox_pages *p, const Tm__MessagesExpunged *r)
 	return rc == OK ? finish(p, r->counters) : rc;
 }
 
+static int drop_names(struct mailbox_pages *p, const Tm__KeywordsDropped *r)
+{
+	int rc = pages_drop_keywords(p, r->slots, r->n_slots);
+
+	return rc == OK ? finish(p, r->counters) : rc;
+}
+
 /* Of a mailbox whose messages are not loaded only the names count. */
 int apply_new_names(struct mailbox_pages *p, const Tm__Record *r)
 {
@@ -215,6 +222,8 @@ int apply_new_names(struct mailbox_pages *p, const Tm__Record *r)
 		return add_names(p, r->messages_copied->new_names, r->messages_copied->n_new_names);
 	if (r->what_case == TM__RECORD__WHAT_FLAGS_CHANGED)
 		return add_names(p, r->flags_changed->new_names, r->flags_changed->n_new_names);
+	if (r->what_case == TM__RECORD__WHAT_KEYWORDS_DROPPED)
+		return drop_names(p, r->keywords_dropped);
 	return OK;
 }
 
@@ -231,6 +240,8 @@ int apply_to_pages(struct mailbox_pages *p, uint64_t id, const Tm__Record *r)
 		return r->notes_changed->mailbox == id ? change_notes(p, r->notes_changed) : OK;
 	case TM__RECORD__WHAT_MESSAGES_EXPUNGED:
 		return r->messages_expunged->mailbox == id ? take_out(p, r->messages_expunged) : OK;
+	case TM__RECORD__WHAT_KEYWORDS_DROPPED:
+		return r->keywords_dropped->mailbox == id ? drop_names(p, r->keywords_dropped) : OK;
 	case TM__RECORD__WHAT_RECENT_CLAIMED:
 		return r->recent_claimed->mailbox == id ? finish(p, r->recent_claimed->counters)
 							: OK;

@@ -8,6 +8,7 @@
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
 #include "storage/change/evaluate_restore.h"
+#include "storage/change/kept.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
 #include "storage/change/pauses.h"
@@ -239,6 +240,9 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		return evaluated(
 			e, TM__OUTCOME__DOMAIN_REFUSES,
 			"The account is being restored; repeat `tidemark restore --into` first");
+	if (a->row->queue != NULL && op->set_keep_deleted && op->keep_deleted != KEEP_NO_DAYS)
+		return evaluated(e, TM__OUTCOME__DOMAIN_REFUSES, /* QA2 */
+				 "The account is a queue, which keeps no deleted messages");
 	Tm__Record *r = changed_account(e, a);
 	Tm__AccountRow *row = r->account_changed->row;
 	Tm__Outcome outcome = TM__OUTCOME__DONE;

@@ -154,7 +154,7 @@ static enum thread_answer look_up_thread(const struct append *a, uint64_t hash, 
 {
 	struct thread_key k = { a->account->id.v, hash, false };
 
-	if (hash == hash_of_no_id)
+	if (hash == hash_of_no_id || a->account->usage.is_queue)
 		return THREAD_NONE;
 	if (threads_look(a->e->batch->threads, k, thread) == THREAD_KNOWN)
 		return THREAD_KNOWN;
@@ -196,6 +196,8 @@ static void join_thread(struct append *a, const Tm__AppendMessage *m, Tm__AddedM
 			break;
 		}
 	out->row->thread = thread;
+	if (a->account->usage.is_queue) /* QA4 */
+		return;
 	out->thread_hashes =
 		arena_alloc(a->e->arena, (m->n_thread_hashes + 1) * sizeof(*out->thread_hashes));
 	for (size_t h = thread_rows_from(a->op, m); h < m->n_thread_hashes; h++) {

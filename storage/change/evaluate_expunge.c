@@ -101,7 +101,10 @@ Tm__Cause *eval_take_out(struct evaluation *e, struct account *a, struct mailbox
 				uidset_add(&hidden, p->uid);
 		}
 	}
-	eval_expunged(e, a, account_usage_now(a).bytes - usage.bytes);
+	if (usage.is_queue)
+		eval_removed_jobs(e, a, account_usage_now(a).bytes - usage.bytes);
+	else
+		eval_expunged(e, a, account_usage_now(a).bytes - usage.bytes);
 	x->account = a->id.v;
 	x->mailbox = m->id.v;
 	x->modseq = eval_next_modseq(e, a, &c);

@@ -52,13 +52,20 @@ static enum evaluated begin(struct evaluation *e, struct account *a, const char 
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
-static enum evaluated end(struct evaluation *e, struct account *a)
+bool eval_delete_kept(struct evaluation *e, struct account *a)
 {
 	if (outbox_has_mailbox(e->accounts->outbox, a->kept->id))
-		return AFTER_MOVE;
+		return false;
 	if (g_tree_lookup(a->subscriptions, a->kept->name) != NULL)
 		eval_subscribe(e, a, a->kept->name, false, false);
 	(void)eval_delete(e, a, a->kept);
+	return true;
+}
+
+static enum evaluated end(struct evaluation *e, struct account *a)
+{
+	if (!eval_delete_kept(e, a))
+		return AFTER_MOVE;
 	note_in_row(e, a, false, 0);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
@@ -83,7 +90,7 @@ enum evaluated evaluate_keep_deleted(struct evaluation *e, const Tm__KeepDeleted
 	if (!eval_knows(e, FEATURE_KEPT))
 		return evaluated(e, TM__OUTCOME__CANNOT,
 				 "Not available until the cluster is finalized");
-	bool wants = op->name[0] != '\0';
+	bool wants = op->name[0] != '\0' && a->row->queue == NULL; /* QA2 */
 
 	if (a->kept == NULL && wants)
 		return begin(e, a, op->name);

@@ -144,6 +144,7 @@ static const struct record_kind {
 	[TM__RECORD__WHAT_MESSAGES_COPIED] = { &tm__messages_copied__descriptor },
 	[TM__RECORD__WHAT_FLAGS_CHANGED] = { &tm__flags_changed__descriptor },
 	[TM__RECORD__WHAT_MESSAGES_EXPUNGED] = { &tm__messages_expunged__descriptor },
+	[TM__RECORD__WHAT_KEYWORDS_DROPPED] = { &tm__keywords_dropped__descriptor },
 	[TM__RECORD__WHAT_RECENT_CLAIMED] = { &tm__recent_claimed__descriptor },
 	[TM__RECORD__WHAT_MAILBOX_CREATED] = { &tm__mailbox_created__descriptor },
 	[TM__RECORD__WHAT_MAILBOX_DELETED] = { &tm__mailbox_deleted__descriptor },
@@ -197,6 +198,7 @@ Tm__UsageRow *eval_usage(struct evaluation *e, const struct usage *u)
 	row->number = u->number;
 	row->since = u->since;
 	row->warned = warned_after(e, u);
+	row->queue = u->is_queue;
 	return row;
 }
 
@@ -336,5 +338,7 @@ bool eval_keywords(struct evaluation *e, struct mailbox *m, char **names, size_t
 			return false;
 	}
 	eval_sort_slots(ret);
+	for (uint32_t i = 0; m->used_keywords != NULL && i < ret->count; i++)
+		m->used_keywords[ret->at[i]] = true;
 	return true;
 }

@@ -45,6 +45,8 @@ enum evaluated evaluate_delete_account(struct evaluation *e);
 enum evaluated evaluate_settle_account(struct evaluation *e);
 enum evaluated evaluate_set_quota(struct evaluation *e, const Tm__SetQuota *op);
 enum evaluated evaluate_keep_deleted(struct evaluation *e, const Tm__KeepDeleted *op);
+/* Deletes a->kept, and leaves the account's row to the caller. False: AFTER_MOVE. */
+bool eval_delete_kept(struct evaluation *e, struct account *a);
 enum evaluated evaluate_follow_account(struct evaluation *e);
 enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount *op);
 enum evaluated evaluate_note_history(struct evaluation *e, const Tm__NoteHistory *op);
@@ -138,6 +140,8 @@ bool eval_may_waste(struct evaluation *e, struct account *a, uint64_t bytes);
 void eval_waste(struct evaluation *e, struct account *a, uint64_t bytes);
 /* So much of its mail goes. */
 void eval_expunged(struct evaluation *e, struct account *a, uint64_t bytes);
+/* The same for a queue, whose waste counts only while the janitor is behind (S14). */
+void eval_removed_jobs(struct evaluation *e, struct account *a, uint64_t bytes);
 
 /* The answer is known: say it. */
 enum evaluated evaluated(struct evaluation *e, Tm__Outcome outcome, const char *text);

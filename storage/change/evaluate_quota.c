@@ -1,5 +1,6 @@
 /* evaluate_quota.c: what an account may have. Usage is exact and that of the op before, so of many
  * who add at the same moment nobody gets past a limit. */
+#include "storage/base/crash_point.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
 
@@ -51,7 +52,11 @@ bool eval_may_waste(struct evaluation *e, struct account *a, uint64_t bytes)
 {
 	struct quota q = quota_in_force(&a->quota, e->presets);
 	uint64_t taken = used(a, QUOTA_BYTES) + waste_bytes(&a->waste, e->now);
+	int64_t oldest_job = e->accounts->oldest_job;
 
+	if (oldest_job != 0 &&
+	    e->now - oldest_job > TEST_BOUND("TIDEMARK_JOB_OVERDUE_SECONDS", JOB_OVERDUE_SECONDS))
+		taken += waste_bytes(&a->removed_jobs, e->now);
 	return q.limit[QUOTA_BYTES] == QUOTA_NONE ||
 	       quota_has_room(q.limit[QUOTA_BYTES] + WASTE_SLACK_BYTES, taken, bytes);
 }
@@ -65,6 +70,14 @@ void eval_waste(struct evaluation *e, struct account *a, uint64_t bytes)
 void eval_expunged(struct evaluation *e, struct account *a, uint64_t bytes)
 {
 	waste_add(&e->accounts->waste, waste_expunged(&a->waste, bytes, e->now), e->now);
+}
+
+void eval_removed_jobs(struct evaluation *e, struct account *a, uint64_t bytes)
+{
+	waste_add(&a->removed_jobs, bytes, e->now);
+	e->accounts->newest_job = e->now;
+	if (e->accounts->oldest_job == 0)
+		e->accounts->oldest_job = e->now;
 }
 
 enum evaluated evaluate_set_quota(struct evaluation *e, const Tm__SetQuota *op)

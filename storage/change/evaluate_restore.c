@@ -54,6 +54,7 @@ enum evaluated evaluate_restore_account(struct evaluation *e, const Tm__RestoreA
 	if (a == NULL)
 		return rc;
 	if (!eval_knows(e, FEATURE_RESTORE_SETTINGS) || op->row == NULL ||
+	    (op->row->queue != NULL && !eval_knows(e, FEATURE_QUEUES)) ||
 	    (op->row->binding != NULL && !eval_knows(e, FEATURE_BINDING)) ||
 	    (op->row->provider_link != NULL && !eval_knows(e, FEATURE_OPENID)))
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
@@ -70,6 +71,12 @@ enum evaluated evaluate_restore_account(struct evaluation *e, const Tm__RestoreA
 	Tm__AccountRow row = restored_account_row(a->row, op->row);
 
 	r->account_changed->row = arena_copy_message(e->arena, &row.base);
+	if (row.queue != NULL) { /* QA1 */
+		struct usage usage = account_usage_now(a);
+
+		usage.is_queue = true;
+		r->account_changed->usage = eval_usage(e, &usage);
+	}
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);

@@ -33,6 +33,8 @@
 
 struct evaluation;
 
+enum { KEEP_NO_DAYS = 1 }; /* as in AccountRow.keep_deleted */
+
 static inline bool mailbox_is_kept(const struct mailbox *m)
 {
 	return (m->special_use & USE_KEPT) != 0;

@@ -11,6 +11,7 @@
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
+#include "storage/change/evaluate_queue.h"
 #include "storage/change/evaluate_receipt.h"
 #include "storage/change/evaluate_restore.h"
 #include "storage/change/evaluate_sending.h"
@@ -110,6 +111,8 @@ static struct op_format account_change_format(const Tm__Op *op)
 
 static struct op_format account_restore_format(const Tm__Op *op)
 {
+	if (op->restore_account->row != NULL && op->restore_account->row->queue != NULL)
+		return NEEDS(FEATURE_QUEUES);
 	if (op->restore_account->row != NULL && op->restore_account->row->binding != NULL)
 		return NEEDS(FEATURE_BINDING);
 	return NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES);
@@ -223,6 +226,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_note_account(e, op->note_account)) \
 	X(CHANGE_BINDING, OP_OWNER_ONLY, false, reports_departure(op->change_binding), NO_STEP, \
 	  NEEDS(FEATURE_BINDING), evaluate_change_binding(e, op->change_binding)) \
+	X(CHANGE_QUEUE, OP_OWNER_ONLY, false, false, NO_STEP, NEEDS(FEATURE_QUEUES), \
+	  evaluate_change_queue(e, op->change_queue)) \
 	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, NO_FORMAT, \
 	  evaluate_set_quota(e, op->set_quota)) \
 	X(COUNT_RECIPIENTS, OP_OWNER_ONLY, false, op->count_recipients->reset, NO_STEP, \

@@ -21,6 +21,7 @@
 	X(MESSAGES_EXPUNGED, messages_expunged, m->account, m->mailbox, m->counters, m->usage, \
 	  NULL, OK) \
 	X(RECENT_CLAIMED, recent_claimed, m->account, m->mailbox, m->counters, NULL, NULL, OK) \
+	X(KEYWORDS_DROPPED, keywords_dropped, m->account, m->mailbox, m->counters, NULL, NULL, OK) \
 	X(NOTES_CHANGED, notes_changed, m->account, m->mailbox, m->counters, m->usage, NULL, OK) \
 	X(OWN_CHANGED, own_changed, m->account, m->mailbox, m->counters, NULL, NULL, OK) \
 	X(RIGHTS_CHANGED, rights_changed, m->account, m->mailbox, m->counters, m->usage, NULL, \

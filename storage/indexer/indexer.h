@@ -23,6 +23,8 @@
  *	IX8  Mailboxes take turns in the order in which they become due. A turn is one segment, or
  *	     for a searched mailbox the mails that it has at that time. So arriving mail delays
  *	     neither other mailboxes nor the scans and sweeps for long.
+ *	IX9  The mailboxes of a queue count as deleted. When an account's mark changes, the next
+ *	     sweep begins immediately, and its partition is looked through.
  *
  * When other threads need all cores, each indexer takes 5% of one. A mailbox in which a search had
  * to read more than 100 unindexed messages is indexed at full speed. Indexing pauses while the disk

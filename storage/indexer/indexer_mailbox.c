@@ -4,6 +4,7 @@
 #include "storage/indexer/indexer_private.h"
 #include "storage/mail/shape.h"
 #include "storage/state/store_body.h"
+#include "storage/state/store_queue.h"
 
 #include <glib.h>
 
@@ -328,8 +329,20 @@ static int index_segment(struct indexer *x, struct turn *t, struct waiting *w)
 	return rc == OK ? merge_later(x, w->key.partition, w->account) : rc;
 }
 
+static bool is_of_queue(struct indexer *x, const struct waiting *w)
+{
+	struct store_snapshot *s = NULL;
+	bool is_queue = store_snapshot_open(x->store, &s) == OK &&
+			store_is_queue(s, w->key.partition, w->account);
+
+	store_snapshot_close(&s);
+	return is_queue;
+}
+
 int indexer_mailbox(struct indexer *x, struct waiting *w)
 {
+	if (is_of_queue(x, w)) /* IX9 */
+		return OK;
 	struct turn t = { .mailbox = { w->key.partition, w->key.mailbox, 0, w->account },
 			  .last = UINT32_MAX,
 			  .mails = g_array_new(FALSE, FALSE, sizeof(struct mail)) };

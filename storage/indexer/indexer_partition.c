@@ -2,6 +2,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/indexer/indexer_private.h"
+#include "storage/state/store_queue.h"
 
 #include <glib.h>
 
@@ -11,6 +12,9 @@ struct look {
 	struct indexer *x;
 	partition_id partition;
 	GArray *there; /* struct indexed_mailbox: what it has */
+	struct store_snapshot *snapshot;
+	account_id account; /* of the last mailbox */
+	bool is_queue;      /* that account */
 };
 
 static int keep_there(void *data, account_id a, const Tm__MailboxRow *row)
@@ -18,14 +22,18 @@ static int keep_there(void *data, account_id a, const Tm__MailboxRow *row)
 	struct look *l = data;
 	struct indexed_mailbox m = { l->partition, { row->id }, row->uidvalidity, a };
 
-	g_array_append_val(l->there, m);
+	if (a.v != l->account.v)
+		l->is_queue = store_is_queue(l->snapshot, l->partition, a);
+	l->account = a;
+	if (!l->is_queue)
+		g_array_append_val(l->there, m);
 	return atomic_load(&l->x->stopping) ? ERR_CLOSED : OK;
 }
 
-/* All mailboxes of a partition. */
+/* All mailboxes of a partition that belong in the index (IX9). */
 static int look_at(struct indexer *x, struct store_snapshot *s, partition_id p, GArray *there)
 {
-	struct look l = { x, p, there };
+	struct look l = { .x = x, .partition = p, .there = there, .snapshot = s };
 
 	g_array_set_size(there, 0);
 	return store_mailboxes(s, p, &x->arena, keep_there, &l);

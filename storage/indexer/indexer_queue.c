@@ -88,6 +88,11 @@ static void take_note(struct indexer *x, const struct note *n)
 				.first_ms = n->boot_ms,
 				.must_sort = n->news.is_replaced };
 
+	if (n->news.changes_queue) { /* IX9 */
+		atomic_store(&x->looked_at[n->partition.v], 0);
+		indexer_sweep_later(x, n->partition, SWEEP_MAILBOXES);
+		x->sweep.next_ms = 0;
+	}
 	if (n->news.is_replaced)
 		indexer_sweep_later(x, n->partition, SWEEP_MAILBOXES);
 	if (n->news.expunged > 0)

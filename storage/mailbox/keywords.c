@@ -186,3 +186,17 @@ int keywords_set(struct keywords **kp, uint32_t slot, struct span name)
 					XXH64(name.at, name.bytes, 0) };
 	return OK;
 }
+
+void keywords_clear(struct keywords **kp, uint32_t slot)
+{
+	if (keywords_name(*kp, slot).at == NULL)
+		return;
+	make_own(kp);
+	struct keywords *k = *kp;
+
+	free(k->slots[slot].name);
+	k->slots[slot] = (struct slot){ 0 };
+	k->count--;
+	while (k->top > 0 && k->slots[k->top - 1].name == NULL)
+		k->top--;
+}

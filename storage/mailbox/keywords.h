@@ -32,8 +32,7 @@ uint32_t keywords_count_new(const struct keywords *k, char **names, size_t count
 struct span keywords_name(const struct keywords *k, uint32_t slot);
 /* A hash of the name as it is spelt; 0 if the slot has none. */
 uint64_t keywords_hash(const struct keywords *k, uint32_t slot);
-/* Slots below it may have names; a slot never loses its name, so all of them do unless slots were
- * skipped. */
+/* Slots below it may have names. */
 uint32_t keywords_top(const struct keywords *k);
 /* How many slots have a name. */
 uint32_t keywords_count(const struct keywords *k);
@@ -43,5 +42,7 @@ size_t keywords_bytes(const struct keywords *k);
  * slot is not below MAILBOX_KEYWORDS_MAX, or the name is empty, too long or in another slot.
  * Thread: the owner's. */
 int keywords_set(struct keywords **k, uint32_t slot, struct span name);
+/* Takes a slot's name away, if it has one. *k and the thread are as above. */
+void keywords_clear(struct keywords **k, uint32_t slot);
 
 #endif

@@ -316,8 +316,7 @@ void pages_raise(struct mailbox_pages *p, uint64_t floor)
 
 /* ---- keywords and sets of flags ---- */
 
-/* Which of the slots some message carries. Walks everything. */
-static void slots_carried(const struct mailbox_pages *p, bool carried[static MAILBOX_KEYWORDS_MAX])
+void pages_slots_carried(const struct mailbox_pages *p, bool carried[static MAILBOX_KEYWORDS_MAX])
 {
 	bool *seen = mem_zalloc(flag_sets_numbers(p->sets), sizeof(*seen));
 	struct pages_cursor c;
@@ -345,11 +344,25 @@ int pages_set_keyword(struct mailbox_pages *p, uint32_t slot, struct span name)
 
 	assert(node_alone(&p->refs));
 	if (old.at != NULL && !span_eq_nocase(old, name)) {
-		slots_carried(p, carried);
+		pages_slots_carried(p, carried);
 		if (carried[slot])
 			return ERR_CORRUPT;
 	}
 	return keywords_set(&p->keywords, slot, name);
+}
+
+int pages_drop_keywords(struct mailbox_pages *p, const uint32_t *slots, size_t count)
+{
+	bool carried[MAILBOX_KEYWORDS_MAX];
+
+	assert(node_alone(&p->refs));
+	pages_slots_carried(p, carried);
+	for (size_t i = 0; i < count; i++) {
+		if (slots[i] >= MAILBOX_KEYWORDS_MAX || carried[slots[i]])
+			return ERR_CORRUPT;
+		keywords_clear(&p->keywords, slots[i]);
+	}
+	return OK;
 }
 
 int pages_intern(struct mailbox_pages *p, struct flag_set set, uint32_t *ret)
@@ -367,7 +380,7 @@ uint32_t pages_free_slots(const struct mailbox_pages *p, uint32_t enough)
 
 	if (n >= enough)
 		return enough;
-	slots_carried(p, carried);
+	pages_slots_carried(p, carried);
 	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX && n < enough; i++)
 		n += keywords_name(p->keywords, i).at != NULL && !carried[i];
 	return n;
@@ -380,7 +393,7 @@ int pages_free_slot(const struct mailbox_pages *p, uint32_t from)
 	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX; i++)
 		if (keywords_name(p->keywords, i).at == NULL)
 			return (int)i;
-	slots_carried(p, carried);
+	pages_slots_carried(p, carried);
 	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX; i++) {
 		uint32_t slot = (from + i) % MAILBOX_KEYWORDS_MAX;
 

@@ -148,6 +148,8 @@ void pages_raise(struct mailbox_pages *p, uint64_t floor);
 /* Name a keyword slot (a record's new_names). ERR_CORRUPT as keywords_set(), or if the slot has
  * another name and messages carry it. */
 int pages_set_keyword(struct mailbox_pages *p, uint32_t slot, struct span name);
+/* Takes the names of these slots away. ERR_CORRUPT if a message carries one. Walks everything. */
+int pages_drop_keywords(struct mailbox_pages *p, const uint32_t *slots, size_t count);
 /* The number of a set of flags, for append and set_flags. ERR_CORRUPT if a keyword has no name, the
  * slots do not ascend, or a system bit is unknown. */
 int pages_intern(struct mailbox_pages *p, struct flag_set set, uint32_t *ret);
@@ -179,6 +181,8 @@ uint32_t pages_first_unseen(const struct mailbox_pages *p);
  * with which they came. False, and nothing is added: there are more than `most`. */
 bool pages_add_new(const struct mailbox_pages *p, uint64_t since, uint32_t most,
 		   struct uidset *ret);
+/* Finds the slots that some message carries. Walks everything. */
+void pages_slots_carried(const struct mailbox_pages *p, bool carried[static MAILBOX_KEYWORDS_MAX]);
 /* How many slots can be given a new name, counted up to `enough`: those without a name and, only
  * if these are too few (then it costs a walk), those that no message carries. */
 uint32_t pages_free_slots(const struct mailbox_pages *p, uint32_t enough);

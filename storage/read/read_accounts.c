@@ -12,6 +12,7 @@
 #include "storage/read/reader_kinds.h"
 #include "storage/state/flusher.h"
 #include "storage/state/rows.h"
+#include "storage/state/store_queue.h"
 
 #include <glib.h>
 #include <string.h>
@@ -174,7 +175,12 @@ static int take_account(void *data, const Tm__AccountRow *row)
 	for (size_t i = 0; i < row->n_networks; i++)
 		a->networks[a->n_networks++] = arena_strdup(&r->arena, span_str(row->networks[i]));
 	r->list.accounts[r->list.n_accounts++] = a;
-	return take_usage(r, (account_id){ row->id }, a);
+	int rc = take_usage(r, (account_id){ row->id }, a);
+
+	if (rc == OK && r->request->queue_folders && r->request->n_keys == 1 && row->queue != NULL)
+		rc = store_queue_folders(r->snapshot, r->r.partition, (account_id){ row->id },
+					 &r->arena, a);
+	return rc;
 }
 
 static int note_domains(void *data, const Tm__AccountRow *row)

@@ -73,6 +73,7 @@ void cut_tell(struct cut *c, struct cut_news n)
 	last->added += n.added;
 	last->expunged += n.expunged;
 	last->is_replaced |= n.is_replaced;
+	last->changes_queue |= n.changes_queue;
 }
 
 const struct cut_news *cut_news(const struct cut *c, size_t *count)
@@ -218,6 +219,7 @@ static int add_record(struct cut *c, const Tm__Record *r, const Tm__Record *next
 	case TM__RECORD__WHAT_FLAGS_CHANGED: return cut_flags_changed(c, r->flags_changed, next);
 	case TM__RECORD__WHAT_MESSAGES_EXPUNGED:
 		return cut_messages_expunged(c, r->messages_expunged);
+	case TM__RECORD__WHAT_KEYWORDS_DROPPED: return cut_keywords_dropped(c, r->keywords_dropped);
 	case TM__RECORD__WHAT_RECENT_CLAIMED:
 		return cut_put_counters(c, r->recent_claimed->account, r->recent_claimed->mailbox,
 					r->recent_claimed->counters);

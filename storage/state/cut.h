@@ -30,6 +30,7 @@ struct cut_news {
 	mailbox_id mailbox;
 	uint32_t added, expunged; /* messages; those of a deleted mailbox count when it is purged */
 	bool is_replaced;         /* it is deleted, or may have another UIDVALIDITY */
+	bool changes_queue; /* of no mailbox: the account became a queue, or ceased to be one */
 };
 
 struct cut *cut_new(struct kv *state);

@@ -63,6 +63,7 @@ static int resolve(struct cut *c, const struct touched *t)
 	row.chunks = t->chunks > row.chunks ? t->chunks : row.chunks;
 	row.shape_chunks = t->shape_chunks > row.shape_chunks ? t->shape_chunks : row.shape_chunks;
 	row.uploader = t->uploader != 0 ? t->uploader : row.uploader;
+	row.is_job = t->is_job && row.uploader == 0;
 	overlay_put(c->rows, TABLE_CANDIDATE, key_candidate(&c->key, c->p, t->guid),
 		    span_of(bytes, candidate_row_put(bytes, &row)));
 	return OK;
@@ -120,6 +121,7 @@ int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r)
 	uint32_t *chunks = r->shape ? &t->shape_chunks : &t->chunks;
 	*chunks = r->n + 1 > *chunks ? r->n + 1 : *chunks;
 	t->uploader = r->uploader != 0 ? r->uploader : t->uploader;
+	t->is_job = false; /* it is being uploaded again */
 	return OK;
 }
 
@@ -153,13 +155,15 @@ int cut_bodies_collected(struct cut *c, const Tm__BodiesCollected *r)
 	return rc;
 }
 
-void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct message_info *info)
+void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct message_info *info,
+			bool is_job)
 {
 	if (c->gone != NULL)
 		gone_rows_put(c->gone, c->p.partition, m, uid, info);
 	overlay_delete(c->rows, TABLE_BODYREF, key_bodyref(&c->key, c->p, info->guid, m, uid));
 	struct touched *t = cut_touch_body(c, info->guid, c->when);
 	t->is_referenced = false;
+	t->is_job = is_job;
 	t->chunks = info->chunks > 0 ? info->chunks : 1;
 	t->shape_chunks = info->shape_chunks > 0 ? info->shape_chunks : 1;
 }

@@ -217,6 +217,8 @@ int cut_account_changed(struct cut *c, const Tm__AccountChanged *r)
 	overlay_put(c->rows, TABLE_ACCOUNT, key_account(&c->key, c->p, span_str(r->row->name)),
 		    cut_pack(c, &r->row->base));
 	cut_put_usage(c, r->row->id, r->usage);
+	if (r->usage != NULL && r->partition == NULL)
+		cut_tell(c, (struct cut_news){ { r->row->id }, .changes_queue = true });
 	cut_take_partition(c, r->partition);
 	return OK;
 }
@@ -308,7 +310,7 @@ static int purge_messages(struct cut *c, account_id a, mailbox_id m, uint32_t up
 			overlay_delete_range(c->rows, tables[i], range);
 	}
 	for (const struct purged *g = p.first; rc == OK && g != NULL; g = g->next) {
-		cut_forget_message(c, g->mailbox, g->uid, &g->info);
+		cut_forget_message(c, g->mailbox, g->uid, &g->info, false);
 		cut_tell(c, (struct cut_news){ a, m, .expunged = 1 });
 	}
 	return rc;

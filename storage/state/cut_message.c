@@ -25,6 +25,19 @@ static int put_names(struct cut *c, uint64_t mailbox, Tm__KeywordName *const *na
 	return OK;
 }
 
+int cut_keywords_dropped(struct cut *c, const Tm__KeywordsDropped *r)
+{
+	c->flagging.names++;
+	for (size_t i = 0; i < r->n_slots; i++) {
+		if (r->slots[i] >= MAILBOX_KEYWORDS_MAX)
+			return ERR_CORRUPT;
+		overlay_delete(c->rows, TABLE_KEYWORD,
+			       key_keyword(&c->key, c->p, (mailbox_id){ r->mailbox },
+					   (uint16_t)r->slots[i]));
+	}
+	return cut_put_counters(c, r->account, r->mailbox, r->counters);
+}
+
 int cut_keyword(struct cut *c, uint64_t mailbox, uint32_t slot, struct span *ret)
 {
 	return overlay_get(c->rows, TABLE_KEYWORD,
@@ -485,14 +498,14 @@ static int note_departures(struct cut *c, const Tm__MessagesExpunged *r, const s
 	return cut_departed(c, &from, mails, s->count);
 }
 
-static int expunge_slice(struct cut *c, struct slice *s)
+static int expunge_slice(struct cut *c, struct slice *s, bool are_jobs)
 {
 	int rc = OK;
 
 	for (size_t i = 0; rc == OK && i < s->count; i++) {
 		msg_uid uid = { s->uids[i] };
 
-		cut_forget_message(c, s->mailbox, uid, &s->infos[i]);
+		cut_forget_message(c, s->mailbox, uid, &s->infos[i], are_jobs);
 		overlay_delete(c->rows, TABLE_MESSAGE, key_message(&c->key, c->p, s->mailbox, uid));
 		overlay_delete(c->rows, TABLE_FLAGS, key_flags(&c->key, c->p, s->mailbox, uid));
 	}
@@ -513,7 +526,7 @@ static int expunge_all(struct cut *c, const Tm__MessagesExpunged *r)
 		if (rc == OK && r->followed)
 			rc = note_departures(c, r, s, &hidden, &next_hidden);
 		if (rc == OK)
-			rc = expunge_slice(c, s);
+			rc = expunge_slice(c, s, r->usage != NULL && r->usage->queue);
 		cut_tell(c, (struct cut_news){
 				    { r->account }, s->mailbox, .expunged = (uint32_t)s->count });
 	} while (rc == OK && s->count == SLICE);

@@ -32,6 +32,7 @@ struct touched {
 	int64_t when;
 	uint32_t chunks, shape_chunks; /* at least as many rows */
 	uint64_t uploader;             /* as in struct candidate_row */
+	bool is_job;                   /* likewise */
 	bool is_referenced;            /* by a message that this cut has added, and not removed */
 };
 
@@ -204,11 +205,13 @@ void cut_delete_chunks(struct cut *c, guid g, bool shape, uint32_t count);
 /* Deletes the body's location and key, if it has them, and debits its pack. */
 int cut_forget_location(struct cut *c, guid g);
 /* One reference less. The message's own rows are the caller's. */
-void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct message_info *info);
+void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct message_info *info,
+			bool is_job);
 
 /* ---- one per kind of record (proto/record.proto) ---- */
 
 int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r);
+int cut_keywords_dropped(struct cut *c, const Tm__KeywordsDropped *r);
 int cut_bodies_collected(struct cut *c, const Tm__BodiesCollected *r);
 int cut_pack_begun(struct cut *c, const Tm__PackBegun *r);
 int cut_bodies_packed(struct cut *c, const Tm__BodiesPacked *r);

@@ -257,7 +257,9 @@ size_t candidate_row_put(uint8_t out[static CANDIDATE_ROW_MAX_BYTES], const stru
 
 	n += varint_put(out + n, r->chunks);
 	n += varint_put(out + n, r->shape_chunks);
-	return r->uploader == 0 ? n : n + varint_put(out + n, r->uploader);
+	if (r->uploader == 0 && !r->is_job)
+		return n;
+	return n + varint_put(out + n, r->uploader); /* 0 stands for a job */
 }
 
 int candidate_row_get(struct span bytes, struct candidate_row *ret)
@@ -273,9 +275,11 @@ int candidate_row_get(struct span bytes, struct candidate_row *ret)
 	    !varint_get(&at, end, &shape_chunks) || chunks > UINT32_MAX ||
 	    shape_chunks > UINT32_MAX)
 		return ERR_CORRUPT;
-	if (at != end && (!varint_get(&at, end, &uploader) || uploader == 0 || at != end))
+	bool has_uploader = at != end;
+
+	if (has_uploader && (!varint_get(&at, end, &uploader) || at != end))
 		return ERR_CORRUPT;
 	*ret = (struct candidate_row){ (int64_t)when, (uint32_t)chunks, (uint32_t)shape_chunks,
-				       uploader };
+				       uploader, has_uploader && uploader == 0 };
 	return OK;
 }

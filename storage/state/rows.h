@@ -81,6 +81,7 @@ struct candidate_row {
 	uint32_t chunks; /* rows in table body */
 	uint32_t shape_chunks; /* rows in table shape */
 	uint64_t uploader;     /* since protocol 7: the account whose JMAP upload it is; 0: none */
+	bool is_job;           /* since protocol 12: a queue has removed its last message */
 };
 enum { CANDIDATE_ROW_MAX_BYTES = 10 + 5 + 5 + 10 };
 size_t candidate_row_put(uint8_t out[static CANDIDATE_ROW_MAX_BYTES],

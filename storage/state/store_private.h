@@ -7,6 +7,7 @@
  *   store_deleted.c   which rows are left of deleted accounts
  *   store_history.c   what happened to an account's mailboxes
  *   store_message.c   what never changes: messages and bodies
+ *   store_queue.c     the accounts that are queues
  *   store_body.c      the chunks of cold bodies
  *
  * Each question is a walk over a range, or a lookup; rows are decoded where they are read, so that

@@ -39,6 +39,7 @@ BODIES = {
     "PUT /accounts/{name}/sending": {"hour": 777},
     "PUT /domains/{domain}/sending": {"hour": None},
     "PUT /accounts/{name}/names": {"names": "."},
+    "PUT /accounts/{name}/queue": {"queue": True, "delete_recoverable": True},
     "PUT /accounts/{name}/quota": {"messages": 1},
     "POST /accounts/{name}/app-passwords": {"name": "phone"},
     RENAME: {"name": "new-{name}"},

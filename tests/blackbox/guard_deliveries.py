@@ -398,6 +398,12 @@ class EntrySweep(BookkeepingSweep):
     full_disk = "op_table.c lets a departure be recorded. Any other op is repeated (SW3)."
 
 
+class QueueSweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep only drops keywords that no message carries, if the leader finds that the "
+        "account is a queue. test_queue_setting.py checks it.")
+
+
 class NameSweep(BookkeepingSweep):
     blocked = reused_name = rights = quota = (
         "The sweep only makes the name rows match the names that the accounts list. "
@@ -418,4 +424,4 @@ def rows():
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
         NameSweep("name"), NameSweep("stale_name"), EntrySweep("entry"),
         ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase"),
-        DomainSweep("domain"), QuotaSweep("quota")]
+        DomainSweep("domain"), QuotaSweep("quota"), QueueSweep("queue")]

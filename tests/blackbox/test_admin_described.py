@@ -146,6 +146,8 @@ BODIES = {
         {}, {"hour": 0}, {"day": "none"}, {"hour": 5, "more": 1}, {"hour": 5, "day": None}],
     ("put", "/domains/{domain}/sending"): [{}, {"day": -1}, {"day": 9}, {"day": "default"}],
     ("put", "/accounts/{name}/names"): [{}, {"names": "x"}, {"names": "INBOX."}, {"names": None}],
+    ("put", "/accounts/{name}/queue"): [{}, {"queue": 1}, {"queue": False, "more": 1},
+                                        {"queue": False, "delete_recoverable": True}],
     ("put", "/accounts/{name}/quota"): [
         {}, {"storage": 0}, {"storage": -1}, {"storage": 1.5}, {"storage": "10M"}, {"more": 1},
         {"storage": "default"}, {"storage": None, "messages": 5, "mailboxes": 9}],

@@ -67,7 +67,7 @@ REVOCABLE = {
 # These let no client in, so they return as they were. Aliases and keys may be what is missing.
 GRANTS_NOTHING = {
     "AccountRow": "former_names names settled commands_max traffic_max keep_deleted has_kept "
-                  "userdb_limits",
+                  "userdb_limits queue",
     "DomainRow": "name created limits totals catch_all alias_of adopted",
     "DirectoryRow": "domain send_counter dkim certificate name",
     "ENTRY": "SPECIAL_USE SEEN SORT_ORDER SIEVE_DONE JMAP VACATION SENDING SUBMITTED"}
@@ -171,6 +171,8 @@ def limit_logins(shop):
 def furnish_domain(shop, *other_hosts):
     limit_logins(shop)
     shop.ask("PUT", "/accounts/%s/provider-link" % BOB, {"sub": "248289761001"})
+    shop.ask("PUT", "/accounts/%s/keep-deleted" % BOB, {"days": 4})
+    shop.ask("PUT", "/accounts/%s/queue" % BOB, {"queue": True})
     shop.ask("POST", "/domains", {"name": "mirror.example", "alias_of": SHOP})
     shop.ask("PUT", DOMAIN, {"max_accounts": 2, "max_aliases": 2, "max_storage": 1 << 30,
                              "default_quota": 1 << 21, "catch_all": [BOB]})
@@ -331,6 +333,7 @@ def test_a_domain_comes_back_with_every_setting(shop, is_interrupted):
     shop.ask("POST", DOMAIN + "/resume")
     wait_until(lambda: not shop.ask("GET", DOMAIN)["busy"])
     check_mail(shop)
+    wait_until(lambda: shop.server.admin.metrics()["tidemark_queues"] == 1)
 
 
 @pytest.mark.parametrize("shop, client", [

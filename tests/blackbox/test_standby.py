@@ -131,6 +131,16 @@ def problems(site):
     return [p["check"] for p in site.admin.checked("GET", "/cluster/health")["problems"]]
 
 
+def test_a_queue_stays_one_after_a_takeover(main, standby):
+    main.admin.checked("PUT", "/accounts/ann/queue", {"queue": True})
+    store(main, "ann", SMALL)
+    before = main.admin.checked("GET", "/accounts/ann")["queue_folders"]
+    standby.wait_synced()
+    main.kill()
+    take_over(standby, "promote")
+    assert standby.admin.checked("GET", "/accounts/ann")["queue_folders"] == before
+
+
 def test_a_disaster_loses_nothing_before_the_printed_time(main, standby):
     before = inboxes(main.connect)
     main.link.delay, main.link.breaks_after = 0.01, 600000

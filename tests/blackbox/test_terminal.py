@@ -77,6 +77,9 @@ account names ann INBOX. -> Changed
 account names ann -> INBOX.Lists.C (set for this account)
 account keep-deleted ann 3 -> Changed
 account keep-deleted ann -> for 3 days
+account queue ann on -> ann is a queue
+account queue ann off -> ann is not a queue
+account queue ann -> ann is not a queue
 account quota ann --storage 5G -> 5.0 GB  set for this account
 account quota ann 6G -> 6.0 GB  set for this account
 account quota ann --clear -> the server's default
@@ -341,6 +344,25 @@ def test_a_shorter_retention_must_be_confirmed_if_it_destroys_mail(place):
     assert "for 9 days" in keep_deleted()[0]
     assert [keep_deleted("10")[1], keep_deleted("8", "--yes")[1],
             keep_deleted("7", stdin=os.devnull)[1], keep_deleted("0", typed="yes\n")[1]] == [0] * 4
+
+
+@pytest.mark.parametrize("place", [{"extra": "partitions: 1\n"}], indirect=True, ids=[""])
+def test_marking_a_queue_must_be_confirmed_if_it_destroys_mail(place):
+    def queue(*words, **how):
+        return tidemark_in_terminal("account", "queue", "joe", *words, "--admin",
+                                    "127.0.0.1:%d" % place.server.ports["admin"], **how)
+
+    for words, how in ((), {"typed": "yes\n"}), (("--yes",), {"stdin": os.devnull}):
+        place.server.admin.checked("PUT", "/accounts/joe/keep-deleted", {"days": 9})
+        with place.client() as c:
+            append(c, ["one", "two"])
+            expunge(c, "1:*")
+        shown, code = queue("on", typed="no\n")
+        assert code == 1 and "2 recoverable messages" in shown, shown
+        shown, code = queue("on", stdin=os.devnull)
+        assert code == 1 and "--yes" in shown and "not a queue" in queue()[0], shown
+        assert queue("on", *words, **how)[1] == 0 and "joe is a queue" in queue()[0]
+        assert queue("off")[1] == 0
 
 
 def test_deleting_a_domain_states_how_much_mail_it_has(server):

@@ -202,6 +202,9 @@ CASES = {
     "PushFailing": (counters("tidemark_push_requests_total", "outcome", accepted=1, failed=9),
                     counters("tidemark_push_requests_total", "outcome", accepted=90, failed=9),
                     counters("tidemark_push_requests_total", "outcome", accepted=0, failed=1)),
+    "QueueIsStuck": tuple(
+        {'tidemark_queue_oldest_job_seconds{folder="%s"}' % folder: "%dx600" % age}
+        for folder, age in (("INBOX", 4000), ("INBOX", 3000), ("Failed", 4000))),
     "SearchIndexBehind": ({"tidemark_search_index_behind_seconds" + A: "0+60x600"},
                           {"tidemark_search_index_behind_seconds" + A: "30x600"}),
 }

@@ -135,3 +135,23 @@ def test_no_healthy_job_fails_in_an_outage(cluster, tmp_path) -> None:
         c = cluster.connect(1, workers.account, select="INBOX")
         c.okay("UID STORE 1 FLAGS (job-failed)")  # The poisoned job would need 15 attempts.
         assert workers.finish() == {1}
+
+
+@pytest.mark.ci
+def test_a_new_leader_frees_the_jobs_and_reports_the_depth(cluster) -> None:
+    def metrics(name: str) -> list[float]:
+        return [value for node in cluster.others(leader)
+                for key, value in cluster.admin(node).metrics().items() if key.startswith(name)]
+
+    account = cluster.account()
+    leader = cluster.admin(1).checked("GET", "/cluster/owner/" + account.name)["leader"]
+    cluster.admin(1).checked("PUT", "/accounts/%s/queue" % account.name, {"queue": True})
+    depth = 'tidemark_queue_jobs{account="%s",folder="INBOX"}' % account.name
+    assert not metrics(depth)
+    c = cluster.connect(leader, account, select="INBOX")
+    c.okay("APPEND INBOX" + 2 * " (\\Deleted) {3+}\r\njob" + " {3+}\r\njob")
+    c.okay("EXPUNGE")
+    cluster.kill(leader)
+    wait_until(lambda: metrics(depth) == [1])
+    wait_until(lambda: sum(metrics("tidemark_queue_freed_jobs_total")) == 2, 200, step=0.5)
+    cluster.heal()

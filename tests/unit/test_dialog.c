@@ -389,10 +389,10 @@ START_TEST(its_place_is_free_at_once)
 	log_in();
 	fake_hold(true);
 	say(c, "SEEN 1\r\n");
-	ck_assert(!account_sessions_enter(service.accounts, "alice"));
+	ck_assert(!account_sessions_enter(service.accounts, "alice", false));
 	fake_conn_die(c);
 	ck_assert_uint_eq(ended, 0);
-	ck_assert(account_sessions_enter(service.accounts, "alice"));
+	ck_assert(account_sessions_enter(service.accounts, "alice", false));
 	account_sessions_leave(service.accounts, "alice");
 }
 END_TEST

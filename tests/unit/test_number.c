@@ -445,6 +445,13 @@ static const Tm__OpResult *keep_deleted_op(void)
 	return op(TM__OP__WHAT_KEEP_DELETED, &k);
 }
 
+static const Tm__OpResult *change_queue_op(void)
+{
+	Tm__ChangeQueue q = TM__CHANGE_QUEUE__INIT;
+
+	return op(TM__OP__WHAT_CHANGE_QUEUE, &q);
+}
+
 static const Tm__OpResult *expunge_kept_op(void)
 {
 	(void)set_flags(now.inbox, 5, FLAG_DELETED, 0);
@@ -753,6 +760,7 @@ static const struct line {
 	{ TM__OP__WHAT_RESERVE_MEMBER, reserve_member_op, NONE },
 	{ TM__OP__WHAT_CONFIRM_MEMBER, confirm_member_op, NONE },
 	{ TM__OP__WHAT_CHANGE_BINDING, change_binding_op, NONE },
+	{ TM__OP__WHAT_CHANGE_QUEUE, change_queue_op, NONE },
 	{ TM__OP__WHAT_PUT_NAME, put_name_op, NONE },
 	{ TM__OP__WHAT_CHANGE_FACTOR, change_factor_op, NONE },
 	{ TM__OP__WHAT_CHANGE_PROVIDER_LINK, change_provider_link_op, NONE },

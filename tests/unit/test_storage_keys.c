@@ -245,7 +245,7 @@ START_TEST(message_and_candidate_round_trip)
 				  .chunks = 7,
 				  .shape_chunks = 1 };
 	struct message_info back;
-	struct candidate_row c = { 1700000000, 3, 1, 77 }, c2;
+	struct candidate_row c = { 1700000000, 3, 1, 77, false }, c2;
 	uint8_t bytes[CANDIDATE_ROW_MAX_BYTES];
 	struct buf b = { 0 };
 
@@ -261,6 +261,10 @@ START_TEST(message_and_candidate_round_trip)
 	ck_assert_int_eq(candidate_row_get(span_str("\x05\x03\x01"), &c2), OK);
 	ck_assert_uint_eq(c2.uploader, 0);
 	ck_assert_uint_eq(candidate_row_put(bytes, &c2), 3);
+	ck_assert(!c2.is_job);
+	c2.is_job = true;
+	ck_assert_int_eq(candidate_row_get(span_of(bytes, candidate_row_put(bytes, &c2)), &c), OK);
+	ck_assert(c.is_job && c.uploader == 0);
 	buf_free(&b);
 }
 END_TEST

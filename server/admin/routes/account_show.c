@@ -193,6 +193,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "provider_link", provider_link_json(row));
 	set(s, "locked", locks_json(s, row));
 	set(s, "role", json_string(role_name(row->role)));
+	set(s, "queue", json_boolean(row->queue != NULL));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "scope", json_string(scope_name(row->scope)));
 	set(s, "groups", admin_json_strings(row->groups, row->n_groups));
@@ -317,6 +318,48 @@ static void send_list(struct show *s, const char *account, ask_read_then *then)
 static void ask_list(struct show *s)
 {
 	send_list(s, s->pending->key, on_list);
+}
+
+static void on_queue(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+
+	(void)a;
+	if (f->outcome != TM__OUTCOME__DONE || f->accounts == NULL ||
+	    f->accounts->n_accounts == 0) {
+		fail(s, f->outcome == TM__OUTCOME__DONE ? TM__OUTCOME__NO_ACCOUNT : f->outcome);
+		return;
+	}
+	const Tm__ListedAccount *queue = f->accounts->accounts[0];
+	json_t *folders = json_array();
+
+	for (size_t i = 0; i < queue->n_queue_folders; i++) {
+		const Tm__QueueFolder *one = queue->queue_folders[i];
+
+		(void)json_array_append_new(folders,
+					    json_pack("{s:s, s:I, s:o}", "name", one->name, "jobs",
+						      (json_int_t)one->jobs, "oldest",
+						      admin_json_or_null(one->oldest)));
+	}
+	set(s, "queue_folders", folders);
+	next(s);
+}
+
+static void ask_queue(struct show *s)
+{
+	struct pending *p = s->pending;
+
+	if (s->row->queue == NULL) {
+		next(s);
+		return;
+	}
+	Tm__Read *read = ask_read(p->ask, NULL, TM__READ__WHAT_ACCOUNTS);
+
+	read->partition = router_partition(front_router(front_of(p->accounts->loop)), p->key).v;
+	read->accounts->keys = &p->key;
+	read->accounts->n_keys = 1;
+	read->accounts->queue_folders = true;
+	ask_send_read(p->ask, on_queue, s);
 }
 
 /* ---- people ---- */
@@ -635,8 +678,8 @@ static void finish(struct show *s)
 static void next(struct show *s)
 {
 	static void (*const steps[])(struct show * s) = {
-		ask_row,        ask_quota, ask_sending, ask_list,    ask_people, ask_scripts,
-		ask_forwarding, ask_push,  ask_nodes,   ask_history, finish,
+		ask_row,     ask_quota,      ask_sending, ask_list,  ask_queue,   ask_people,
+		ask_scripts, ask_forwarding, ask_push,    ask_nodes, ask_history, finish,
 	};
 
 	steps[s->step++](s);

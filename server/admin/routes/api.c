@@ -36,6 +36,7 @@
 #include "server/admin/routes/pace_route.h"
 #include "server/admin/routes/pause_routes.h"
 #include "server/admin/routes/provider_link_routes.h"
+#include "server/admin/routes/queue_route.h"
 #include "server/admin/routes/quota_routes.h"
 #include "server/admin/routes/reach_routes.h"
 #include "server/admin/routes/rename_routes.h"
@@ -501,6 +502,13 @@ static const struct operation operations[] = {
 	  .audit = "changed the style of the folder names of {name}",
 	  .summary = "Set the style in which an account's clients see mailbox names. " PRESET,
 	  .body = "names*:/|.|INBOX/|INBOX.?", .status = 204, .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/queue", queue_put,
+	  .audit = "changed whether {name} is a queue ({values})",
+	  .summary = "Mark an account as a queue, or remove the mark. Marking deletes its folder "
+		     "for deleted mail. If that has messages, the request fails with 409 unless "
+		     "`delete_recoverable` is true.",
+	  .body = "queue*:boolean delete_recoverable:boolean", .status = 204,
+	  .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/quota", quota_route_get, .roles = FOR_STAFF,
 	  .summary = "Get an account's quota usage and limits.", .answer = "Quota",
 	  .faults = "404 409 503" },

@@ -38,7 +38,7 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 	struct pending *p = data;
 
 	if (result->outcome != TM__OUTCOME__DONE) {
-		pending_failed(p, result->outcome);
+		pending_op_failed(p, result);
 		return;
 	}
 	kept_sweep_order(a, p->key, config_of(p), p->days);

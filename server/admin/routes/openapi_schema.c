@@ -327,7 +327,8 @@ static const struct named {
 	  "`id`. `renamed` is true if the account has been renamed, or has reused a released name. "
 	  "`former_names` still receive mail and log in, until they are released. A restored "
 	  "account has an `origin`, and is closed while `restoring` is true. `paused` is as in "
-	  "`Review`, and `pause_forwarding` belongs to the block.",
+	  "`Review`, and `pause_forwarding` belongs to the block. `queue_folders` is present if "
+	  "the account is a queue.",
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "scope*:" LOGIN_SCOPES " "
@@ -341,7 +342,11 @@ static const struct named {
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
 	  "history*:boolean activity_since*:time push_subscriptions*:[PushSubscription] "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] sending:Sending "
-	  "odd*:[Odd]" },
+	  "queue:boolean queue_folders:[QueueFolder] odd*:[Odd]" },
+	{ "QueueFolder",
+	  "One of a queue's first 50 folders. `oldest` is when its first job arrived there, or "
+	  "null if it is empty.",
+	  "name*:string jobs*:integer oldest*:time?" },
 	{ "ListedAlias",
 	  "`targets` lists accounts under their current names, other aliases and outside "
 	  "addresses. `deleted_targets` lists accounts that have been deleted since.",

@@ -6,26 +6,28 @@
 #include "server/admin/pending.h"
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/request.h"
+#include "server/auth/auth.h"
 #include "server/config/config.h"
 #include "server/dialog/meters.h"
 #include "server/front/front.h"
 
 /* ---- what there is ---- */
 
-static json_t *limit_json(uint64_t own, uint64_t preset)
+static json_t *limit_json(uint64_t own, uint64_t in_force)
 {
-	return json_pack("{s:o, s:b}", "limit",
-			 admin_json_or_null((json_int_t)meter_limit(own, preset)), "own",
+	return json_pack("{s:o, s:b}", "limit", admin_json_or_null((json_int_t)in_force), "own",
 			 (int)(own != METER_PRESET));
 }
 
 static json_t *limits_json(const struct pending *p, const Tm__AccountRow *row)
 {
 	const struct config *c = front_config(front_of(p->accounts->loop));
+	const struct meter_limits own = auth_own_limits(row);
 
-	return json_pack("{s:o, s:o}", "commands",
-			 limit_json(row->commands_max, c->limits.commands), "traffic",
-			 limit_json(row->traffic_max, c->limits.traffic));
+	return json_pack(
+		"{s:o, s:o}", "commands",
+		limit_json(row->commands_max, meter_limit(own.commands, c->limits.commands)),
+		"traffic", limit_json(row->traffic_max, meter_limit(own.bytes, c->limits.traffic)));
 }
 
 /* ---- what there shall be ---- */

@@ -18,6 +18,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/name_style.h"
 #include "storage/change/domain_rows.h"
+#include "storage/change/kept.h"
 #include "storage/change/logins.h"
 #include "storage/change/provider_link.h"
 #include "storage/change/second_factor.h"
@@ -52,6 +53,15 @@ static bool has_valid_credentials(const Tm__AccountRow *row)
 	       (row->second_factor == NULL || second_factor_is_valid(row->second_factor));
 }
 
+static bool is_valid_retention(uint32_t own)
+{
+	json_t *days = own == 0 ? json_null() : json_integer(own - 1);
+	bool is_valid = keep_json_take(days, &own);
+
+	json_decref(days);
+	return is_valid;
+}
+
 /* Applies the rules of the routes that change single settings. */
 static bool has_valid_settings(Tm__AccountRow *row, struct arena *a)
 {
@@ -60,16 +70,16 @@ static bool has_valid_settings(Tm__AccountRow *row, struct arena *a)
 		json_pack("{s:s?, s:o}", "blocked", row->blocked[0] == '\0' ? NULL : row->blocked,
 			  "networks", admin_json_strings(row->networks, row->n_networks));
 	json_t *groups = admin_json_strings(row->groups, row->n_groups);
-	json_t *days = row->keep_deleted == 0 ? json_null() : json_integer(row->keep_deleted - 1);
-	bool is_valid = access_json_take(access, a, &unused) &&
-			account_groups_take(groups, a, row) &&
-			keep_json_take(days, &row->keep_deleted) && row->names <= NAME_STYLES &&
-			scope_name(row->scope) != NULL &&
-			(!account_is_bound(row) || binding_is_entry_id(row->binding->entry));
+	bool is_valid =
+		access_json_take(access, a, &unused) && account_groups_take(groups, a, row) &&
+		is_valid_retention(row->keep_deleted) &&
+		(row->queue == NULL || (row->keep_deleted == KEEP_NO_DAYS &&
+					is_valid_retention(row->queue->former_keep_deleted))) &&
+		row->names <= NAME_STYLES && scope_name(row->scope) != NULL &&
+		(!account_is_bound(row) || binding_is_entry_id(row->binding->entry));
 
 	json_decref(access);
 	json_decref(groups);
-	json_decref(days);
 	return is_valid;
 }
 

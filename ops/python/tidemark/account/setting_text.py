@@ -121,6 +121,15 @@ def keep_deleted(name: str, setting: Json) -> str:
         "no deleted messages", origin_of(setting))
 
 
+def queue(name: str, is_queue: bool) -> str:
+    return "%s is %s." % (name, "a queue" if is_queue else "not a queue")
+
+
+def queue_question(account: Json) -> str:
+    question = retention_question(account, {"days": 1}, 0)
+    return question and "A queue keeps no deleted messages. " + question
+
+
 def deletion_question(quota: Json) -> str:
     return clean("Delete the account %s with %s (%s)?" % (
         quota["name"], counted(quota["messages"]["used"], "message", "messages"),

@@ -106,6 +106,11 @@ def folder_rows(account: Item) -> Iterator[list[str]]:
                ", ".join(shares)]
 
 
+def queue_rows(account: Item) -> Iterator[list[str]]:
+    for f in account.get("queue_folders", []):
+        yield [clean(f["name"]), "{:,}".format(f["jobs"]), at(f["oldest"]) if f["oldest"] else ""]
+
+
 def received_rows(account: Item) -> Iterator[list[str]]:
     for f in account["shared_by_others"]:
         yield [clean(f["owner"]), clean(f["folder"]), clean(f["rights"]),
@@ -204,6 +209,7 @@ def push_rows(account: Item) -> Iterator[list[str]]:
 
 Rows = Callable[[Item], Iterator[list[str]]]
 SECTIONS: list[tuple[str, list[str], Rows]] = [
+    ("Queue", ["folder", "jobs", "oldest"], queue_rows),
     ("Folders", ["folder", "messages", "unread", "size", "use", "", "shared with"], folder_rows),
     ("Shared by other users", ["owner", "folder", "rights", ""], received_rows),
     ("Current sessions", ["since", "", "address", "client", ""], session_rows),
@@ -231,6 +237,8 @@ def usage_text(account: Item) -> str:
 
 def title(terminal: Terminal, account: Item) -> list[str]:
     facts = ["created " + at(account["created"])]
+    if account.get("queue"):
+        facts.append("a queue")
     if not account["password"]:
         facts.append("no local password")
     if factor := account.get("second_factor"):

@@ -78,6 +78,10 @@ def scope(_: str, word: str) -> str:
     return one_of(SCOPES, "scope", word)
 
 
+def on_or_off(_: str, word: str) -> str:
+    return one_of(("on", "off"), "state", word)
+
+
 def readable(option: str, path: str) -> str:
     if path and not os.access(path, os.R_OK):
         raise Usage("%s: cannot read the file %s" % (option, path))

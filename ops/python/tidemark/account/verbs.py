@@ -310,6 +310,22 @@ class Account:
             self.change("PUT", page, {"days": None if days == "default" else days},
                         "Changed how long %s keeps deleted messages." % self.name)
 
+    def queue(self) -> None:
+        """A script without --yes is refused by the server if mail would be lost."""
+        if self.said.state is None:
+            self.show_field("queue", False, setting_text.queue)
+            return
+        body = {"queue": self.said.state == "on", "delete_recoverable": bool(self.said.yes)}
+
+        def question() -> str:
+            text = setting_text.queue_question(self.admin.get(self.page))
+            body["delete_recoverable"] = bool(text)  # The request follows only after a yes.
+            return text
+
+        if body["queue"]:
+            confirm_deletion(self.said.yes, question)
+        self.change("PUT", self.page + "/queue", body, setting_text.queue(self.name, body["queue"]))
+
     def quota(self) -> None:
         page, limits = self.page + "/quota", self.said.only(*QUOTA)
         if self.said.clear and limits:

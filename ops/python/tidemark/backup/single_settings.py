@@ -52,6 +52,8 @@ def send_singly(r: Recreation, name: str, row: Json, entries: dict[str, str]) ->
     if row.get("paused") or row.get("block_pauses"):
         raise Trouble("the forwarding or the filters of %s were paused, which needs a finalized "
                       "cluster; finalize it, delete the account, and restore it again" % name)
+    if row.get("queue"):
+        r.omit("the queue setting of " + name, "the cluster is not finalized")
     forwarding, factor = words_of(entries.get(FORWARDING, "")), row["second_factor"]
     bodies = {
         "/groups": row["groups"] and {"groups": row["groups"]},

@@ -271,6 +271,15 @@ COMMAND = Command(
           accounts.keep-deleted in the configuration. Without DAYS, the command shows the
           retention in effect.""", (NAME, Word("DAYS", "days", "", values.days)), (YES,),
           json=CHANGED + ' Without DAYS, it prints {"days":N,"own":true}.'),
+     Verb("queue", "show or set whether an account is a queue", "account.verbs:Account.queue",
+          """A queue has no search index and no threads, keeps no deleted messages, drops keywords
+          that have been unused for two to four minutes, and frees removed jobs within seconds.
+          From its next login, it may have 25 times limits.sessions-per-account, and only its own
+          rate limits apply. The metrics, which need no token, show its name and folders. "on"
+          destroys the account's recoverable mail, for which a script must pass --yes. "off"
+          rebuilds the index and restores the former retention.""",
+          (NAME, Word("on|off", "state", "", values.on_or_off)), (YES,),
+          json=CHANGED + ' Without on or off, it prints {"name":..,"queue":true}.'),
      Verb("quota", "show or change an account's quota", "account.verbs:Account.quota",
           """Shows the account's usage and quota limits. With options, it changes the limits
           that you specify and keeps the other limits. A SIZE after NAME means --storage SIZE. """
