@@ -1,4 +1,6 @@
 """No import of a list guesses about access: statuses, unknown columns and masked passwords."""
+import re
+
 import pytest
 
 from tidemark.account.user_list import read_users
@@ -60,28 +62,41 @@ def test_yes_or_no_is_never_a_password(read, kind, heading):
     ("users", "Osoite,Osasto\na@x,%s", "Osasto"), ("mail", "Email,old,Osasto\na@x,,%s", "Osasto"),
     ("users", "upn,department\na@x,%s", "department"),
     ("users", "workmail,team\na@x,%s", "team"),
+    ("users", '"SamAccountName","Department"\njdoe,%s', "Department"),
+    ("users", "Identity,Office365Group\na@x,%s", "Office365Group"),
+    ("users", "E-Mail-Adresse (dienstl.);Abt.\na@x;%s", "Abt."),
+    ("users", "user_principal;cost_center\na@x;%s", "cost_center"),
+    ("users", "Kürzel;Abteilung\nhm;%s", "Abteilung"),
+    ("users", "email,Password?\na@x,%s", "Password?"),
     ("users", "mail,newpassword\na,%s", "newpassword"),
     ("users", "user,Password required\na,%s", "Password required"),
     ("mail", "id,user,Last bad password\n7,a,%s", "Last bad password"),
     ("users", "user,recovery\na,{PLAIN}%s", "recovery"),
     ("users", "Osoite,Salasana\na@x,{PLAIN}%s", "Salasana")])
 def test_only_the_operator_makes_another_heading_that_of_passwords(read, kind, text, heading):
-    with pytest.raises(Trouble, match="'%s' is not known to contain passwords" % heading):
+    with pytest.raises(Trouble, match=re.escape("'%s' is not known to contain pass" % heading)):
         read(kind, text % "Sales")
     assert not read(kind, text % "Sales", columns={heading: "ignore"})[0][1]
     assert read(kind, text % "Sales", columns={heading: "password"})[0][1].endswith("Sales")
 
 
+@pytest.mark.parametrize("text", ["principal,s3cret\nb,x", "Admin,Secret1\nb,x",
+                                  "Ann,Plum\nBob,Pear", "admin,Secret\nb@x,y"])
+def test_a_first_account_is_no_heading(read, text):
+    assert len(read("users", text)) == 2
+
+
 def test_a_truth_value_among_passwords_is_none(read):
-    assert [line[1] for line in read("users", "a,TRUE\nb,#Secret\nc,#1BEST")] == [
-        None, "{PLAIN}#Secret", "{PLAIN}#1BEST"]
+    assert [line[1] for line in read("users", "a,TRUE\nb,#Secret\nc,#1BEST\nd,$true\ne,pw")] == [
+        None, "{PLAIN}#Secret", "{PLAIN}#1BEST", None, "{PLAIN}pw"]
 
 
 @pytest.mark.parametrize("mask", ["****", "••••••", "{PLAIN}****", "xxxxxx", "Som*****", "<hidden>",
                                   "[REDACTED]", "N/A", "-", "########", "#NAME?", "null", "None",
                                   "(not set)", "*** hidden ***", "VALUE-BLOCKED", "*LK*",
                                   "System.Security.SecureString", "#NV", "#WERT!", "#DIV/0!",
-                                  "#¡VALOR!", "#Н/Д", "#NENÍ_K_DISPOZICI", "Err:502"])
+                                  "#¡VALOR!", "#Н/Д", "#NENÍ_K_DISPOZICI", "Err:502",
+                                  "Microsoft.ActiveDirectory.Management.ADPropertyValueCollection"])
 def test_a_mask_is_no_password(read, mask):
     for scheme in ("", "PLAIN"):
         assert read("users", "a,%s\nb,x*y**z\n" % mask, scheme) == [

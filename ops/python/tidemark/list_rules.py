@@ -20,8 +20,8 @@ from tidemark.cli.parser import Given
 from tidemark.lists import Row, Table, heading_word, kind_of, mentions_password
 from tidemark.messages import Trouble, counted, say
 
-YES = "1 y yes t true on ja j wahr oui vrai si sí verdadero ✓ ✔".split()
-NO = "0 n no f false off nein falsch non faux falso ✗ ✘".split()
+YES = "1 y yes t true on ja j wahr oui vrai si sí verdadero $true vero waar ✓ ✔".split()
+NO = "0 n no f false off nein falsch non faux falso $false nee onwaar ✗ ✘".split()
 INITIALS = "y t j n f si".split()  # They count only if the column has no other values.
 ACTIVE = "active enabled activated aktiv aktiviert actif activo".split()
 DISABLED = ("disabled inactive deactivated suspended locked blocked closed deleted archived "
@@ -35,11 +35,13 @@ HARMLESS = re.compile(r"id|uid|gid|(domain|user|account|mailbox|alias|employee)i
 ADDRESS = re.compile(r"[^\s@]+@[\w.-]*\w(?![\w./-])")
 STARS = re.compile(r"(\{[\w.-]+\})?[*•●·∗]{2,}|[^{$]*[*•●∗]{4}.*")
 OTHER_MASKS = re.compile(r"[-–—•●.#?_]+|x{3,}|#?n/a|#(nv|name\?|ref!|value!)|"
-                         r"true|false|wahr|falsch|vrai|faux|verdadero|falso|(err|fehler) ?:5\d\d|"
+                         r"\$?(true|false)|wahr|falsch|vrai|faux|verdadero|falso|"
+                         r"(err|fehler) ?:5\d\d|"
                          r"\** ?[<\[(]?(redacted|hidden|masked|not shown|unchanged)[>\])]? ?\**|"
                          r"[<\[(](none|null|empty|not set|encrypted|password)[>\])]|"
                          r"none|null|nan|undefined|value-blocked|"
-                         r"system\.(security\.securestring|byte\[\])|\*lk\*", re.I)
+                         r"system\.(security\.securestring|(byte|object|string)\[\])|\*lk\*|"
+                         r"microsoft\.(activedirectory|exchange|graph|online)\.[\w.]+", re.I)
 # In capitals, this is a spreadsheet's error in any language, such as #NV, #DIV/0! or #¡VALOR!.
 CELL_ERROR = re.compile(r"#[¡¿]?[^\W\d]([^\W\d]|[/. -])*(/0|_0)?[!?]?")
 HASH = re.compile(r"[!*]*(\{[\w.-]+\}|\$[\w-]+\$.*\$)")  # It names its scheme, and may be locked.

@@ -49,6 +49,9 @@ STATUS_HEADINGS = {
 STATUS_PREFIX = "(is)?(account|user|mailbox|alias|login|signin|konto)?(is)?"
 # Other words that show a row to be a heading, although they give no column a meaning.
 NAME_LIKE = re.compile(r"upn|u?id|.*(name|mail|address|login|account)")
+# These show it even in the place of an account's name, above any values.
+NO_ACCOUNT = re.compile(r"identity|.*(principal|mailad+ress|(account|anzeige|anmelde|logon)name).*")
+HEADING_TEXT = re.compile(r"([^\W\d]|[ '()-])*")
 HEADING_UNIT = re.compile(r"[\s_(\[]+(?:in )?([KMGT]i?B|bytes)[)\]]?$", re.I)
 HEADING_REMARK = re.compile(r"[(\[](required|read.?only)[)\]]\s*$", re.I)
 
@@ -124,8 +127,8 @@ class Table:
 @functools.lru_cache(maxsize=1000)
 def heading_word(cell: str) -> str:
     """Only a remark in brackets is removed from a password's heading, because "Password required"
-    is another column."""
-    whole = re.sub(r"[\W_]", "", HEADING_REMARK.sub("", cell).lower())
+    and "Password?" are other columns."""
+    whole = re.sub(r"[^\w?]|_", "", HEADING_REMARK.sub("", cell).lower())
     word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower())
     word = word.removesuffix("required").removesuffix("readonly")
     return whole if word in HEADINGS["password"] else word
@@ -134,7 +137,7 @@ def heading_word(cell: str) -> str:
 def mentions_password(cell: str) -> bool:
     """Returns whether a heading may be that of passwords, such as "Initial password"."""
     return re.search(r"(passwor[dt]|kennwort)(plain|clear)?(text|hash)?$",
-                     heading_word(cell).removesuffix("required")) is not None
+                     heading_word(cell).rstrip("?").removesuffix("required")) is not None
 
 
 def kind_of(cell: str) -> str | None:
@@ -256,11 +259,19 @@ def is_heading(row: Row, has_addresses: bool) -> bool:
 
 
 def is_unknown_heading(rows: list[Row]) -> bool:
-    """Returns whether the first row consists of words, above a column of mail addresses."""
+    """Returns whether the first row begins with no account's name, or consists of words above
+    names of another form: mail addresses, or names in lower case."""
     first = rows[0]
-    return (len(rows) > 1 and first.separator != ":"
-            and all(ADDRESS.fullmatch(row.cell(0)) for row in rows[1:])
-            and all(re.fullmatch(r"([^\W\d]|[ '()-])*", cell) for cell in first.cells)
+    if len(rows) == 1 or first.separator == ":" or "@" in first.text:
+        return False
+    if NO_ACCOUNT.fullmatch(heading_word(first.cells[0])) and (
+            not first.cells[0].islower() or all(map(HEADING_TEXT.fullmatch, first.cells))):
+        return True
+    if len(first.cells) > 1 and all(cell.isalpha() and cell.istitle() for cell in first.cells) and (
+            all(row.cell(0).islower() for row in rows[1:])):
+        return True
+    return (all(ADDRESS.fullmatch(row.cell(0)) for row in rows[1:])
+            and all(map(HEADING_TEXT.fullmatch, first.cells))
             and (first.cells[0][:1].isupper() or any(map(kind_of, first.cells))
                  or any(map(mentions_password, first.cells))
                  or any(NAME_LIKE.fullmatch(heading_word(cell)) for cell in first.cells)))
