@@ -98,7 +98,9 @@ class Remembered:
                      and s.left >= self.since and self.is_wanted(s.folder)), None)
 
     def went_with_folder(self, stay: Stay) -> bool:
-        return stay.folder in self.folders and stay.left >= self.folders[stay.folder].left
+        """Within a second, the log entries tell the order."""
+        whole = self.folders.get(stay.folder)
+        return whole is not None and (stay.left, stay.entries[1]) >= (whole.left, whole.entries[1])
 
     def deleted(self) -> Iterator[tuple[Gone, int]]:
         """And the UID that a mail has where deleted mail is kept, or 0."""
