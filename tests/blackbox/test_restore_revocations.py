@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from lib import imapc
-from lib.backups import Place, append, mails, next_second, share_of
+from lib.backups import Place, append, mails, next_second, share_of, take_copy
 from lib.consolec import Console
 from lib.ports import free_ports
 from lib.server import binary
@@ -298,7 +298,6 @@ def test_a_deleted_folder_returns_without_a_removed_share(site, command):
     site.ask("POST", "/accounts/%s/rename" % BOB, {"name": "new-" + BOB})
     first = site.backup()
     site.imap(ANN, "SELECT Work", "STORE 1 +FLAGS (\\Deleted)", "EXPUNGE")
-    let_time_pass(1.1, "undelete tells an expunge from the folder's deletion by the second")
     site.imap(ANN, "DELETEACL Work " + EVE, "SETACL Work -%s r" % GONE, "SETACL Work joe lr",
               "DELETE Work")
     if command == "undelete":
@@ -312,6 +311,64 @@ def test_a_deleted_folder_returns_without_a_removed_share(site, command):
     text = repr(site.imap(ANN, "GETACL Work").untagged)
     assert ["new-" + BOB in text, "-" + GONE in text, EVE in text, "joe" in text] == [
         True, True, False, False]
+
+
+@pytest.mark.parametrize("life", ["within a gap", "without saved changes",
+                                  *slow("across a backup")])
+def test_the_last_of_two_deletions_counts(site, life):
+    """The backups in the middle, at which a bisection looks, lack the account."""
+    first = site.backup()
+    site.server.admin.delete(ANN)
+    for _ in range(3):
+        site.backup()
+    site.ops("restore", ANN, "--into", "--at", first)
+    if life == "without saved changes":
+        take_copy(site.server.admin)
+    if life != "within a gap":
+        site.backup()
+    site.ask("PUT", PAGE, {"password": "new"})
+    site.server.admin.delete(ANN)
+    site.backup()
+    site.ops("restore", ANN, "--into", "--at", first)
+    assert site.admits(ANN, "new")
+
+
+@pytest.mark.parametrize("backups", [0, 1])
+def test_a_share_that_was_removed_from_a_restored_folder_stays_away(site, backups):
+    grant(site)
+    first = site.backup()
+    site.imap(ANN, "DELETE Work")
+    for _ in range(backups):
+        site.backup()
+    site.ops("restore", ANN, "--into", "--at", first)
+    site.imap(ANN, "DELETEACL Work " + EVE, "DELETE Work")
+    for _ in range(backups):
+        site.backup()
+    site.ops("restore", ANN, "--into", "--at", first)
+    assert site.acl("Work") == {BOB}
+
+
+def test_a_renamed_folder_is_not_compared_with_the_next_holder_of_its_name(site):
+    grant(site)
+    first = site.backup()
+    site.imap(ANN, "RENAME Work Old", "CREATE Work", "DELETE Work")
+    site.ops("restore", ANN, "--into", "--at", first)
+    assert site.acl("Work") == {BOB, EVE}
+
+
+def test_a_removed_redirect_and_a_deleted_operator_do_not_return_unnoticed(site):
+    site.imap(ANN, SCRIPT)
+    site.imap(BOB, SCRIPT)
+    site.ask("PUT", "/accounts/%s/role" % GONE, {"role": "operator"})
+    first = site.backup()
+    site.ask("DELETE", PAGE + "/filters/a")
+    site.server.admin.delete(GONE)
+    site.backup()
+    assert "restored the filters" in site.ops("restore", ANN, "--into", "--at", first)[0]
+    said, _ = site.restore_server("--at", first)
+    assert [site.ask("GET", "/accounts/%s/review" % name)["paused"] for name in (ANN, BOB)] == [
+        ["filters"], []]
+    assert GONE + " (operator)" in said
 
 
 FACTOR = {"secret": "a", "recovery_hashes": "xy"}

@@ -21,12 +21,13 @@ from tidemark.migrate.putting import batches
 from tidemark.migrate.tidemark import MARK, Target, Tidemark, flags_text, wire_name
 from tidemark.account_names import name_key
 from tidemark.imap import Refused, Value, fetched, parse, quote, set_text
-from tidemark.messages import say
+from tidemark.messages import command_of, say
 
 Progress = Callable[[int], None]
 SPECIAL_USE = "/private/specialuse"
 OURS = "/private/vendor/tidemark/"
 SENT = OURS + "sieve/sent"  # by Sieve scripts, lately; the server alone sets it
+SCRIPT, SCRIPT_LIST = OURS + "sieve/script/", OURS + "sieve/list"
 JMAP = OURS + "jmap/"
 SENDING = "/shared/vendor/tidemark/sending/"  # likewise: as whom, what, and how much
 KEEP = "/shared/vendor/tidemark/keep"
@@ -235,10 +236,12 @@ class Back:
             suspect = next((what for start, what in SUSPECT.items() if entry.startswith(start)), "")
             if suspect and (self.is_secured_since or (self.had_pauses and not name)):
                 self.omit_suspect(suspect + (name and " of the folder " + name))
-            else:
-                self.change(b"SETMETADATA %s (%s %s)" % (wire_name(name), quote(entry),
-                                                         quote(value)),
-                            "%s: cannot restore the annotation %s" % (name or "account", entry))
+            elif self.change(
+                    b"SETMETADATA %s (%s %s)" % (wire_name(name), quote(entry), quote(value)),
+                    "%s: cannot restore the annotation %s" % (name or "account", entry)
+            ) and entry == SCRIPT_LIST:
+                say("%s: restored the filters, because the account had none; `%s review` shows "
+                    "where they send mail" % (self.result.account, command_of("account")))
 
     def rights(self, name: str, guests: dict[str, str]) -> None:
         """Restores the folder's ACL. It grants nothing until all denials are in place."""

@@ -288,7 +288,7 @@ class ServerCarrying(Carrying):
         sought = Sought(partition, lineage_of(row, partition))
         if has_record and (not is_current(self.found, sought) or self.found[sought].is_final):
             self.carried.returned[name_of(row)] = self.known_until(sought)
-        if not has_record and row["role"]:
+        if row["role"] and (not has_record or name_of(row) in self.carried.returned):
             self.carried.roles.append("%s (%s)" % (name_of(row), ROLES[row["role"]]))
         return account_changes(old, new)
 

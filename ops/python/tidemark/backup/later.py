@@ -2,13 +2,15 @@
 
 That is normally in the newest backup of its partition, rolled forward by the running server's
 changes. For something that was deleted, a bisection finds the last backup that has it, and the next
-backup's changes lead up to the deletion. Anything unreadable causes only a warning.
+backup's changes lead up to the deletion. The changes after that show whether a restore has brought
+it back for a while. Anything unreadable causes only a warning.
 """
 from __future__ import annotations
 
 import functools
 import os
 import tempfile
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -18,7 +20,7 @@ from tidemark.backup.coverage import covered_by
 from tidemark.backup.node import copy_of
 from tidemark.backup.positions import positions_of
 from tidemark.backup.saved import json_lines, settings_in
-from tidemark.backup.snapshot import Holder, Snapshot
+from tidemark.backup.snapshot import Holder, Snapshot, lineage_of
 from tidemark.backup.taking import share_name
 from tidemark.backup.unpack import CHANGES, Wanted, as_if_alone, later_changes, place, unpacked
 from tidemark.backup.vault import Run, Share
@@ -70,11 +72,24 @@ def value_in(snapshot: Snapshot, sought: Sought) -> tuple[int, int, Json] | None
         return None
     partition, number = snapshot.places[sought.lineage]
     value: Json | None = account
-    if sought.folder and (partition, number) == (sought.partition, sought.account):
-        value = next((f for f in account["folders"].values() if f["id"] == sought.folder[0]), None)
-    elif sought.folder:  # The folders of a recreated account have new ids.
-        value = account["folders"].get(sought.folder[1])
+    if sought.folder:  # A folder that a restore has recreated has only its name in common.
+        is_original = (partition, number) == (sought.partition, sought.account)
+        value = next((f for f in account["folders"].values()
+                      if is_original and f["id"] == sought.folder[0]), None)
+        if value is None or value.get("is_deleted"):
+            value = account["folders"].get(sought.folder[1], value)
     return None if value is None else (partition, account["account"]["created"], value)
+
+
+def creation_in(line: Json, since: int) -> object:
+    """Returns the lineage, the folder or the domain that a change may have brought back."""
+    if record := line.get("mailbox_created"):
+        return line["partition"], record["account"], record["row"]["name"]
+    if (record := line.get("account_changed")) and record["row"]["created"] >= since - 1:
+        return lineage_of(record["row"], line["partition"])
+    if (record := line.get("directory_changed")) and record["row"] and record["row"]["domain"]:
+        return record["row"]["domain"]["name"], record["row"]["domain"]["created"]
+    return None
 
 
 @dataclass
@@ -93,7 +108,10 @@ class Later:
         self.unreadable: set[tuple[str, int]] = set()
         self.newest: dict[str, Snapshot | None] = {}  # by the share's path
         self.holders: dict[tuple[str, int], Holder] = {}  # from all snapshots
+        # The partitions and ids that each lineage has had.
+        self.owners: dict[str, set[tuple[int, int]]] = defaultdict(set)
         self.read = functools.lru_cache(1 if lineages is None else None)(self.read_gap)
+        self.created_after = functools.cache(self.read_creations)
 
     # ---- reading ----
 
@@ -117,27 +135,38 @@ class Later:
                     unpacked(self.program, Wanted(share, run, at), progress.add) as (data, _):
                 as_if_alone(data, run)
                 snapshot.read(settings_in(self.program, data))
+            for lineage, owner in snapshot.places.items():
+                self.owners[lineage].add(owner)
             return snapshot
         return None
 
-    def roll(self, snapshot: Snapshot, path: str, until: int) -> None:
-        snapshot.roll(json_lines([self.program, "--get-changes", path]))
-        snapshot.time, snapshot.is_rolled = until, True
+    def changes_in(self, path: str) -> Iterator[Json]:
+        return json_lines([self.program, "--get-changes", path])
+
+    def saved_changes(self, share: Share, later: Run) -> Iterator[Json]:
+        with tempfile.TemporaryDirectory(prefix="tidemark-", dir="/var/tmp") as folder, \
+                share.locked(False):
+            path = os.path.join(folder, CHANGES)
+            place(Wanted(share, later, later.time), later.files[CHANGES], path, True,
+                  lambda _: None)
+            yield from self.changes_in(path)
 
     def read_gap(self, share: Share, at: int) -> Snapshot | None:
         """Returns the run with the changes up to the next one, if those were saved."""
         if (snapshot := self.read_run(share, at)) is None:
             return None
         with self.tolerating(share, next((t for t in share.times() if t > at), at)):
-            later = later_changes(share, share.run(at))
-            if later and CHANGES in later.files:
-                with tempfile.TemporaryDirectory(prefix="tidemark-", dir="/var/tmp") as folder, \
-                        share.locked(False):
-                    path = os.path.join(folder, CHANGES)
-                    place(Wanted(share, later, at), later.files[CHANGES], path, True,
-                          lambda _: None)
-                    self.roll(snapshot, path, later.begun)
+            if (later := later_changes(share, share.run(at))) and CHANGES in later.files:
+                snapshot.roll(self.saved_changes(share, later), later.begun)
         return snapshot
+
+    def read_creations(self, share: Share, at: int) -> set[object] | None:
+        """Returns what was created up to the next run, or None if those changes were not saved."""
+        with self.tolerating(share, next(t for t in share.times() if t > at)):
+            run = share.run(at)
+            if (later := later_changes(share, run)) and CHANGES in later.files:
+                return {creation_in(line, run.begun) for line in self.saved_changes(share, later)}
+        return None
 
     @functools.cached_property
     def live_share(self) -> str:
@@ -152,7 +181,7 @@ class Later:
             if self.live and share.name == self.live_share:
                 with copy_of(self.live) as copy:
                     if copy.after == share.name_of(at):
-                        self.roll(snapshot, os.path.join(copy.path, CHANGES), copy.begun)
+                        snapshot.roll(self.changes_in(os.path.join(copy.path, CHANGES)), copy.begun)
 
     def newest_of(self, share: Share) -> Snapshot | None:
         if share.path not in self.newest:
@@ -214,6 +243,12 @@ class Later:
             <= self.rank(best[Sought(p)])[:3]
             for p in covered_by(share, run.time, set(range(run.partitions))))
 
+    def may_recreate(self, creations: set[object], sought: Sought) -> bool:
+        if sought.domain:
+            return sought.domain in creations
+        return sought.lineage in creations or (sought.folder is not None and any(
+            (*at, sought.folder[1]) in creations for at in self.owners[sought.lineage]))
+
     def last_states(self, share: Share, missing: set[Sought],
                     base: Base) -> Iterator[tuple[Snapshot, set[Sought]]]:
         """Yields the gaps between two runs in which something has disappeared."""
@@ -222,19 +257,33 @@ class Later:
             snapshot = self.read_run(share, at)
             return None if snapshot is None else {s for s in missing if value_in(snapshot, s)}
 
-        times = share.whole_times()
-        times = [at for at in times if at <= base.time][-1:] + [t for t in times if t > base.time]
-        gaps: dict[int, set[Sought]] = {}
-        for sought in missing:
-            left = list(times)
+        def last_with(sought: Sought, left: list[int]) -> int:
             while len(left) > 1:
                 middle = len(left) // 2
                 if (there := present(left[middle])) is None:
                     del left[middle]
                 else:
                     left = left[middle:] if sought in there else left[:middle]
-            gaps.setdefault(left[0], set()).add(sought)
-        for at, some in gaps.items():
+            return left[0]
+
+        def reappears(sought: Sought, i: int) -> bool:
+            """Returns whether it may exist in a run or in the gap after it."""
+            if self.created_after(share, times[i - 1]) is None and sought in (
+                    present(times[i]) or ()):
+                return True
+            return i + 1 < len(times) and self.may_recreate(
+                self.created_after(share, times[i]) or set(), sought)
+
+        times = share.whole_times()
+        times = [at for at in times if at <= base.time][-1:] + [t for t in times if t > base.time]
+        gaps: dict[int, set[Sought]] = {}
+        for sought in missing:
+            last = 0
+            for i, at in enumerate(times):
+                if at > last and (i == 0 or reappears(sought, i)):
+                    last = last_with(sought, times[i:])
+                    gaps.setdefault(last, set()).add(sought)
+        for at, some in sorted(gaps.items()):
             if snapshot := self.read(share, at):
                 yield snapshot, some
 

@@ -13,12 +13,11 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from tidemark.admin import Json
-from tidemark.backup.back import JMAP, KEEP, OURS
+from tidemark.backup.back import JMAP, KEEP, SCRIPT, SCRIPT_LIST
 from tidemark.backup.saved import ADDRESSES, domain_of, words_of
 from tidemark.backup.single_settings import FORWARDING, ROLES
 
 PAUSE_FORWARDING, PAUSE_FILTERS, PAUSE_VACATION = 1, 2, 4  # storage/base/pause.h
-SCRIPTS = OURS + "sieve/script/", OURS + "sieve/list"
 AWAY, IDENTITIES = JMAP + "away", JMAP + "identity/"
 OWN_HASH, REVOKED_MAX = "{SSHA256}", 50  # storage/change/logins.h
 BY_DOMAIN = "(blocked by the domain administrator)"
@@ -195,7 +194,8 @@ def below(account: Json, prefixes: str | tuple[str, ...]) -> Json:
 
 def keep_pauses(account: Json, later: Json, is_secured: bool) -> Notes:
     """Removing a paused setting ends its pause, so after securing, only one that is unchanged and
-    not paused was confirmed. A forwarding address that was removed is revoked in any case."""
+    not paused was confirmed. A removed forwarding address is revoked in any case, and so is the
+    last filter that sends."""
     def targets(line: Json) -> set[str]:
         return set(words_of(line["annotations"].get(FORWARDING, ""))[1:])
 
@@ -206,7 +206,9 @@ def keep_pauses(account: Json, later: Json, is_secured: bool) -> Notes:
     for bit, what, exists, is_revoked in (
             (PAUSE_FORWARDING, "the forwarding", targets(account),
              targets(account) - targets(later)),
-            (PAUSE_FILTERS, "sending by filters", account["scripts_send"], is_suspect(SCRIPTS)),
+            (PAUSE_FILTERS, "sending by filters", account["scripts_send"],
+             is_suspect((SCRIPT, SCRIPT_LIST))
+             or not (below(later, SCRIPT) and later["scripts_send"])),
             (PAUSE_VACATION, "the vacation reply", below(account, AWAY), is_suspect(AWAY))):
         if exists and (is_revoked or later["account"]["paused"] & bit) and not row["paused"] & bit:
             row["paused"] |= bit

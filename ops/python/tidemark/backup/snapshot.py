@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from tidemark.account_names import name_key
 from tidemark.admin import Json
+from tidemark.backup.back import SCRIPT
 from tidemark.backup.identity import Identity
 from tidemark.backup.vault import Run
 
@@ -88,8 +89,8 @@ class Snapshot:
             elif partition in self.covered:
                 self.put_row(partition, line["key"], line["row"])
 
-    def roll(self, lines: Iterable[Json]) -> None:
-        """Takes the output of tidemarkd --get-changes."""
+    def roll(self, lines: Iterable[Json], until: int) -> None:
+        """Takes the output of tidemarkd --get-changes, and the time up to which it leads."""
         for line in lines:
             partition, position = line.pop("partition"), tuple(line.pop("position"))
             (kind, record), = line.items()
@@ -106,6 +107,7 @@ class Snapshot:
                 self.put_account(partition, {**json.loads(old), "account": record["row"]})
             elif old := self.accounts.get((partition, record["account"]), ""):
                 self.put_account(partition, with_change(json.loads(old), kind, record))
+        self.time, self.is_rolled = until, True
 
 
 def with_change(account: Json, kind: str, record: Json) -> Json:
@@ -116,9 +118,13 @@ def with_change(account: Json, kind: str, record: Json) -> Json:
         if name in folders:  # It was deleted or renamed. No name begins with a slash.
             folders["/%d" % folders[name]["id"]] = folders[name]
         folders[name] = {"id": record["row"]["id"], "rights": record["rights"], "annotations": {}}
+    elif kind == "mailbox_deleted" and record["mailbox"] in by_id:
+        by_id[record["mailbox"]]["is_deleted"] = True
     elif kind == "rights_changed" and record["mailbox"] in by_id:
         by_id[record["mailbox"]]["rights"] = record["row"]
     elif kind == "metadata_changed":
+        if any(entry["row"] and entry["name"].startswith(SCRIPT) for entry in record["entries"]):
+            account["scripts_send"] = True  # It may; only the server can tell.
         for entry in record["entries"]:
             if entry["reader"] == 0 and (owner := by_id.get(entry["mailbox"])):
                 owner["annotations"].pop(entry["name"], None)
