@@ -785,6 +785,20 @@ def test_a_canceled_request_still_shows_its_password(site, browser):
     browser.see("Shared with")
 
 
+def test_securing_warns_of_a_standby_that_is_behind(site, browser):
+    user = site.user()
+    open_site_as(browser, site, "operator")
+    browser.run("""() => {
+      const original = fetch;
+      window.fetch = async (url, options) => url.endsWith('/standby')
+        ? Response.json({ state: 'absent', synced_ms: 1, lag_ms: 60000 }) : original(url, options);
+    }""")
+    browser.go(page_of(user.name))
+    submit(browser, "Secure this account", {}, "Secure account")
+    secrets(browser)
+    browser.see("The standby does not have this change yet")
+
+
 def test_editing_an_alias_keeps_its_deleted_targets(site, browser):
     kept, deleted = site.user(), site.user()
     page = "/aliases/team@example.org"

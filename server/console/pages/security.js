@@ -4,6 +4,7 @@ import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
 import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
 import { changed, refresh } from './router.js';
+import { isStandbyBehind } from './standby.js';
 import { offeringTokens } from './tokens.js';
 import { actions, badge, button, card, deferred, muted, notice, rowButton, table } from './widgets.js';
 
@@ -62,6 +63,7 @@ async function askToSecure(account) {
     },
   });
   if (!result) return false;
+  const isBehind = isStandbyBehind().catch(() => false);
   await reveal(
     result.password_changed ? 'The account is secured' : 'All sessions have ended',
     [
@@ -71,6 +73,12 @@ async function askToSecure(account) {
     ],
     result.password ? [['New password', result.password]] : [],
   );
+  if (await isBehind)
+    await reveal(
+      'The standby does not have this change yet',
+      'If it is promoted before it has caught up, secure the account again.',
+      [],
+    );
   return true;
 }
 
