@@ -12,9 +12,10 @@ import pytest
 
 from lib.backups import Place, append, expunge
 from lib.cold_stores import cold_section, file_store
+from lib.consolec import Console
 from lib.domain_keys import certificate, dkim_key
 from lib.ports import free_ports
-from lib.server import ROOT, binary
+from lib.server import ROOT, Server, binary
 from lib.standbys import LISTEN
 from lib.terminals import in_terminal, tidemark_in_terminal
 from tidemark import messages
@@ -371,6 +372,37 @@ def test_deleting_a_domain_states_how_much_mail_it_has(server):
         shown, code = tidemark_in_terminal("domain", "delete", "doomed.example", "--admin",
                                            "127.0.0.1:%d" % server.ports["admin"], typed=typed)
         assert code == expected and "0 accounts with 0 messages" in shown, shown
+
+
+def test_tokens_are_named_and_revoked_only_with_consent():
+    def run(*words, typed=""):
+        shown, code = tidemark_in_terminal(*words, "--admin", "127.0.0.1:%d" % admin.port,
+                                           typed=typed)
+        assert code == 0, shown
+        return shown, [token["name"] for token in admin.checked("GET", "/tokens")["tokens"]]
+
+    def create_token(by, name):
+        Console(port).login(by).call("POST", "/tokens", {"name": name, "rights": "all"})
+
+    port, = free_ports(1)
+    server = Server(extra='partitions: 1\nconsole: {listen: "127.0.0.1:%d"}\n' % port).start()
+    try:
+        admin = server.admin
+        admin.checked("POST", "/domains", {"name": "a.example"})
+        for name in "ann@a.example", "bob@a.example", "eve":
+            admin.add(name, "pw")
+            admin.checked("PUT", "/accounts/%s/role" % name, {"role": "operator"})
+            create_token(name, name[:3])
+        for typed, left in ("\n", ["ann", "bob", "eve"]), ("yes\n", ["bob", "eve"]):
+            shown, tokens = run("account", "block", "ann@a.example", typed=typed)
+            assert "Revoke the token ann" in shown and tokens == left, shown
+        shown, tokens = run("domain", "delete", "a.example", typed="a.example\nyes\n")
+        assert "Revoke the token bob" in shown and tokens == ["eve"], shown
+        admin.checked("POST", "/accounts/eve/rename", {"name": "eva"})
+        assert "the token eve was created by eve" in run("account", "release", "eve")[0]
+    finally:
+        server.stop()
+        server.remove()
 
 
 def test_a_terminal_asks_for_a_new_password_twice(monkeypatch):

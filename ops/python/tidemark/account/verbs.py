@@ -169,8 +169,10 @@ class Account:
                      "Renamed the account %s to %s." % (old, new))
 
     def release(self) -> None:
+        tokens = derived.tokens_of(self.admin, self.page, False)
         self.change("DELETE", "/former-names/" + path_part(self.name), None,
                     "Released the name %s." % self.name, "released")
+        derived.warn_of_released(tokens, self.name)
 
     def set_aside(self) -> None:
         binding.set_aside(self.admin, self.name, self.said.new_name)

@@ -8,6 +8,7 @@ import urllib.parse
 from typing import Callable, Optional
 
 from tidemark import sending
+from tidemark.account import derived
 from tidemark.admin import Json, Refused, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain import tables
@@ -92,7 +93,11 @@ class Command:
                   end="", file=sys.stderr, flush=True)
             if sys.stdin.readline().strip().lower() not in (domain["name"], domain["unicode_name"]):
                 raise Trouble("nothing was deleted")
-        self.wait(self.admin.ask("DELETE", self.page))
+        revokes = bool(self.given.revoke_tokens)
+        tokens = derived.tokens_of_domain(self.admin, domain["name"], revokes)
+        deleting = self.admin.ask("DELETE", self.page)
+        derived.offer_to_revoke(self.admin, tokens, revokes, not self.given.yes)
+        self.wait(deleting)
         print_result({"name": domain["name"], "done": "deleted"},
                      "Deleted the domain %s." % domain["name"])
 

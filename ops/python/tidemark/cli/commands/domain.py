@@ -66,6 +66,9 @@ COMMAND = Command(
           the command to watch.""", (NAME,),
           (Option("--yes", "", """Do not ask for confirmation. The command asks only on a
                   terminal."""),
+           Option("--revoke-tokens", "", """Also revoke the admin tokens that its accounts have
+                  created. Otherwise the command names them, and asks in a terminal.""",
+                  yields=True),
            *API), 'Prints {"name":..,"done":"deleted"}.'),
      Verb("usage", "report the usage of domains or accounts", "domain.verbs:Command.usage",
           """Reports the current number of accounts and messages and the bytes stored, for each
