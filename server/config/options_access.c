@@ -212,11 +212,11 @@ static const struct option rows[] = {
 		 "(email_verified: false) is not accepted." },
 	{ "openid.issuer", OPTION_STRING, AT(openid.issuer), .max = 1000,
 	  .example = "https://login.example.org", .flaw = option_service_flaw,
-	  .allowed = SERVICE_ALLOWED,
+	  .allowed = SERVICE_ALLOWED, .equal = EQUAL_VALUE,
 	  .doc = "The issuer of an OpenID Connect provider through which users can sign in to the "
 		 "web console. Its endpoints and keys are discovered." },
 	{ "openid.client-id", OPTION_STRING, AT(openid.client), .max = 1000,
-	  .example = "tidemark-console",
+	  .example = "tidemark-console", .equal = EQUAL_VALUE,
 	  .doc = "The console's client ID at that provider, which ID tokens must have as their "
 		 "audience." },
 	{ "openid.client-secret-file", OPTION_STRING, AT(openid.secret_file),
@@ -228,7 +228,7 @@ static const struct option rows[] = {
 	{ "openid.scope", OPTION_STRING, AT(openid.scope), .max = 1000, .preset = "email profile",
 	  .doc = "The scopes that the console requests in addition to openid." },
 	{ "openid.account-claim", OPTION_STRING, AT(openid.claim), .min = 1, .max = 100,
-	  .preset = "email",
+	  .preset = "email", .equal = EQUAL_VALUE,
 	  .doc = "The claim that contains the account name. Users must not be able to change it. "
 		 "An email that the provider marks as unverified is not accepted." },
 	{ "openid.name", OPTION_STRING, AT(openid.name), .min = 1, .max = 60,

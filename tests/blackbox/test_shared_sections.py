@@ -105,3 +105,25 @@ def test_global_scripts_must_be_copied_first(tmp_path):
     _, second = invited(tmp_path, "sieve: {enabled: true, before: %s/spam.sieve}\n" % tmp_path)
     with pytest.raises(Trouble, match="spam.sieve"):
         adopt_sections(second)
+
+
+def test_the_identity_provider_is_copied_once_its_files_are(tmp_path):
+    files = [str(tmp_path / name) for name in ("ca.pem", "secret")]
+    first, second = invited(tmp_path, "openid: {issuer: 'https://id.example', client-id: console, "
+                            "ca: %s, client-secret-file: %s, name: ID}\n" % tuple(files))
+    with pytest.raises(Trouble, match=" and ".join(files)):
+        adopt(second)
+    for path in files:
+        write(path, "x\n", 0o600)
+    adopt(second)
+    assert not [option for option, _ in first.config.values().items() ^
+                second.config.values().items() if option.startswith("openid.")]
+
+
+def test_another_identity_provider_is_reported(tmp_path, capsys):
+    section = "openid: {{issuer: 'https://{0}.example', client-id: {0}, account-claim: {0}}}\n"
+    _, second = invited(tmp_path, section.format("a"))
+    second.config.add(section.format("b"))
+    adopt(second)
+    assert set(re.findall(r"warning: (\S+)", capsys.readouterr().err)) == {
+        "openid.issuer", "openid.client-id", "openid.account-claim"}

@@ -13,7 +13,8 @@ from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble, say
 from tidemark.node.equal_options import OFFER, offer_line
 
-SECTIONS = ("cold", "push", "sending", "auth", "sieve")
+SECTIONS = ("cold", "push", "sending", "auth", "openid", "sieve")
+FILE_OPTIONS = ("push.ca", "openid.ca", "openid.client-secret-file")
 SECOND_FACTOR = "console.require-second-factor"  # the rest of its section is specific to a machine
 SECTIONS_FILE = "shared-sections"
 
@@ -54,8 +55,9 @@ def files_of(store: dict[str, str]) -> list[str]:
 
 
 def other_files(machine: Machine) -> list[str]:
-    ca = machine.config.value("push.ca") if machine.config.has("push") else ""
-    return ([ca] if ca else []) + listed(machine, "sieve.before") + listed(machine, "sieve.after")
+    paths = [machine.config.value(option) for option in FILE_OPTIONS
+             if machine.config.has(option.partition(".")[0])]
+    return [*filter(None, paths), *listed(machine, "sieve.before"), *listed(machine, "sieve.after")]
 
 
 def explain_needs(machine: Machine) -> None:
