@@ -14,12 +14,22 @@ static const char session_ended[] = "not signed in, or the session has ended";
 
 /* ---- VISIT_NEW ---- */
 
-static bool take_sign_in_slot(struct request *r, const char *name)
+static struct fair_key sign_in_key(const struct request *r, const char *name)
 {
 	const struct visit *v = r->gate_state;
 	const struct auth_peer peer = { .address = v->client, .shared = v->is_shared };
 
-	return console_take_slot(r, login_share_key(v->console->options.auth, &peer, name));
+	return login_share_key(v->console->options.auth, &peer, name);
+}
+
+/* These requests count as another client, so that a silent provider leaves the address its slots
+ * for passwords and tokens. */
+static bool take_provider_slot(struct request *r)
+{
+	struct fair_key key = sign_in_key(r, "");
+
+	key.client = ~key.client;
+	return console_take_slot(r, key);
 }
 
 static bool take_session_slot(struct request *r)
@@ -46,7 +56,8 @@ static void check_token(struct account_routes *routes, struct request *r, struct
 	enum admin_right claimed = r->user.right;
 
 	r->user.right = ADMIN_NOTHING; /* in case there is no slot */
-	if (v->session.id != 0 ? take_session_slot(r) : take_sign_in_slot(r, r->user.name)) {
+	if (v->session.id != 0 ? take_session_slot(r)
+			       : console_take_slot(r, sign_in_key(r, r->user.name))) {
 		r->user.right = claimed;
 		token_check_start(routes, r, token);
 	}
@@ -54,7 +65,7 @@ static void check_token(struct account_routes *routes, struct request *r, struct
 
 static void begin_provider_sign_in(struct account_routes *routes, struct request *r)
 {
-	if (take_sign_in_slot(r, ""))
+	if (take_provider_slot(r))
 		session_begin_provider(routes, r);
 }
 
@@ -63,7 +74,7 @@ static void check_provider_response(struct account_routes *routes, struct reques
 {
 	const struct visit *v = r->gate_state;
 
-	if ((v->slot != NULL || take_sign_in_slot(r, "")) && flow_redeem(routes, r, FLOW_SIGN_IN))
+	if ((v->slot != NULL || take_provider_slot(r)) && flow_redeem(routes, r, FLOW_SIGN_IN))
 		console_log_in(routes, r, v->flow.name, NULL);
 }
 
@@ -81,7 +92,7 @@ static void check_sign_in(struct account_routes *routes, struct request *r)
 		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"name\":..,\"password\":..} or "
 			      "{\"token\":..}");
-	else if (take_sign_in_slot(r, name))
+	else if (console_take_slot(r, sign_in_key(r, name)))
 		console_log_in(routes, r, name, password);
 	json_decref(body);
 }

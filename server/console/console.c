@@ -11,7 +11,7 @@ enum {
 	ENDED_SESSIONS_MAX = 500000,
 	USER_REQUESTS_MAX = 16,
 	PROVIDER_THREADS = 8,
-	PROVIDER_CALLS_MAX = 256,
+	PROVIDER_CALLS_MAX = 64, /* each holds a slot, and most slots must remain for passwords */
 };
 
 /* All lanes together stay below CONSOLE_CONNECTIONS_SPARE. A page sends several requests. */

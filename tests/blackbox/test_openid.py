@@ -299,19 +299,27 @@ def test_flows_and_confirmations_expire(site, tmp_path):
     ended(s)
 
 
-def test_a_silent_provider_delays_neither_passwords_nor_the_stop(tmp_path):
+@pytest.mark.parametrize("addresses", [1, 300])
+def test_a_silent_provider_delays_neither_passwords_nor_the_stop(tmp_path, addresses):
+    def client(n):
+        return Console(port, X_Forwarded_For="10.%d.%d.1" % divmod(n % addresses, 256),
+                       X_Forwarded_Proto="https")
+
     (port,), provider = free_ports(1), Provider()
-    s = Server(extra='console: {listen: "127.0.0.1:%d"}\nusers: {timeout: 60s}\n' % port +
-               provider.section(tmp_path / "secret"))
+    s = Server(extra='console: {listen: "127.0.0.1:%d", url: "https://console.example.org"}\n'
+               'users: {timeout: 60s}\n' % port + provider.section(tmp_path / "secret"))
     s.start()
     s.admin.add("joe", "pw")
     provider.is_answering.clear()
-    with ThreadPoolExecutor(10) as pool:
-        for _ in range(10):
-            pool.submit(Console(port).status, "POST", "/session/provider", {})
-        wait_until(lambda: len(provider.requests) == 8)  # one for each thread
-        assert Console(port).try_login("joe") == 200
-        ended(s)
+    with ThreadPoolExecutor(300) as pool:
+        calls = [pool.submit(client(n).status, "POST", "/session/provider", {})
+                 for n in range(addresses + 20)]
+        try:
+            wait_until(lambda: len(provider.requests) == 8 and  # one for each thread
+                       any(call.done() for call in calls))  # the rest is refused
+            assert client(0).try_login("joe") == 200
+        finally:
+            ended(s)
     provider.close()
 
 
