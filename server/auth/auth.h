@@ -183,6 +183,7 @@ struct auth_provider_user {
 	const char *name; /* normalized */
 	const char *issuer, *subject;
 	int64_t authenticated; /* unix seconds */
+	bool is_privileged;    /* by the configuration, so the account must already be linked */
 };
 
 #define AUTH_NOT_LINKED \

@@ -560,6 +560,9 @@ static bool check_provider_link(struct auth_attempt *t, const Tm__AccountRow *ro
 {
 	const struct auth_provider_user *u = t->provider_user;
 	enum link_state state = provider_link_state(row, u->issuer, u->subject);
+
+	if (state == LINK_AUTOMATIC && u->is_privileged)
+		state = LINK_MISSING;
 	bool is_excluded = state == LINK_DIFFERS || state == LINK_MISSING;
 
 	if (!is_excluded && (row->secured == 0 || u->authenticated > row->secured))
@@ -569,8 +572,14 @@ static bool check_provider_link(struct auth_attempt *t, const Tm__AccountRow *ro
 		t->why = g_strdup(state == LINK_MISSING ? AUTH_NOT_LINKED
 							: "this account is linked to another user "
 							  "of the identity provider");
-		t->detail =
-			g_strdup_printf("the account is not linked to the subject %s", u->subject);
+		bool has_other_issuer =
+			state == LINK_DIFFERS && strcmp(row->provider_link->issuer, u->issuer) != 0;
+
+		t->detail = g_strdup_printf(
+			has_other_issuer
+				? "the link is to another issuer; link again to the subject %s"
+				: "the account is not linked to the subject %s",
+			u->subject);
 	} else {
 		t->why = g_strdup(
 			"the account was secured after the sign-in at the identity provider");

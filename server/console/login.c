@@ -137,6 +137,7 @@ void console_log_in(struct account_routes *routes, struct request *r, const char
 			.issuer = v->console->options.openid.issuer,
 			.subject = arena_strdup(arena, span_str(v->flow.subject)),
 			.authenticated = v->flow.authenticated,
+			.is_privileged = pending_is_privileged(routes, name),
 		};
 	inbox_force_one(loop_inbox(front_loop(l->peer.front)), &l->to_loop);
 }

@@ -132,6 +132,11 @@ void http_prepare(CURL *easy, const char *url, const char *ca, uint64_t timeout_
 	curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
 }
 
+const char *http_why(CURL *easy, CURLcode rc)
+{
+	return rc == CURLE_WRITE_ERROR ? "the response is too large" : curl_why(easy, rc);
+}
+
 /* As in a form (RFC 6749 2.3.1): a colon in the name would end it else. */
 static char *form_encoded(const char *text)
 {
@@ -285,7 +290,7 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc)
 		c->question->answer.grant = token_grant_of(j);
 	if (said == USERS_UNAVAILABLE)
 		tell(h, token,
-		     rc != CURLE_OK ? curl_why(easy, rc) : "it is not the JSON that was expected",
+		     rc != CURLE_OK ? http_why(easy, rc) : "it is not the JSON that was expected",
 		     status);
 	bool down = is_down(easy, rc);
 	fair_release(h->calls, &c->item.share, 1);

@@ -3,7 +3,6 @@
  * time: anybody can send such tokens. While nobody answers, the old keys count. */
 #include "server/users/users_private.h"
 #include "storage/base/clock.h"
-#include "storage/base/curl_why.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 
@@ -133,7 +132,7 @@ static void tell(struct key_source *k, CURLcode rc, long status)
 			 LOG_STR("url", k->options->keys_url),
 			 LOG_STR("why",
 				 rc != CURLE_OK
-					 ? curl_why(k->running, rc)
+					 ? http_why(k->running, rc)
 					 : "it is no JWKS with public keys; " TOKEN_KEY_KINDS),
 			 LOG_I64("status", status));
 	k->told = true;

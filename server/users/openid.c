@@ -2,7 +2,7 @@
 
 #include "server/users/users_private.h"
 #include "storage/base/base64.h"
-#include "storage/base/curl_why.h"
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/first_line.h"
 #include "storage/base/wipe.h"
@@ -59,7 +59,7 @@ static long perform_transfer(struct conversation *c, CURL *easy, const char *url
 	if (rc == CURLE_OK)
 		curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
 	else
-		(void)token_refuse(c->fault, "no answer from %s: %s", url, curl_why(easy, rc));
+		(void)token_refuse(c->fault, "no answer from %s: %s", url, http_why(easy, rc));
 	curl_easy_cleanup(easy);
 	return status;
 }
@@ -308,6 +308,9 @@ static bool check_id_claims(struct conversation *c, const json_t *claims)
 		return token_refuse(c->fault,
 				    "the token does not state when the user signed in; have "
 				    "the provider add the claim auth_time");
+	if (authenticated > clock_real_seconds() + TOKEN_CLOCKS_DIFFER_SECONDS)
+		return token_refuse(c->fault, "the user's sign-in is in the future (auth_time); "
+					      "compare the clocks");
 	if (authenticated < q->fresh_since - AUTH_TIME_TOLERANCE_SECONDS)
 		return token_refuse(c->fault,
 				    "the provider has not asked the user to sign in again "

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { KEYS_MAX = 64, CLOCKS_DIFFER_SECONDS = 60, NUMBER_BYTES = 1024 };
+enum { KEYS_MAX = 64, NUMBER_BYTES = 1024 };
 
 struct token_keys {
 	cjose_jwk_t *at[KEYS_MAX];
@@ -235,7 +235,7 @@ bool token_check_claims(const json_t *claims, const struct token_rules *rules,
 
 	if (expires != NULL && json_number_value(expires) <= now)
 		return token_refuse(f, "the token has expired (exp)");
-	if (json_number_value(json_object_get(claims, "nbf")) > now + CLOCKS_DIFFER_SECONDS)
+	if (json_number_value(json_object_get(claims, "nbf")) > now + TOKEN_CLOCKS_DIFFER_SECONDS)
 		return token_refuse(f, "the token is not valid yet (nbf); compare the clocks");
 	if (!token_check_issuer(json_object_get(claims, "iss"), rules, f))
 		return false;

@@ -124,6 +124,8 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc);
  * may be NULL. */
 void http_prepare(CURL *easy, const char *url, const char *ca, uint64_t timeout_ms,
 		  struct buf *answer);
+/* Returns why such a transfer has failed. */
+const char *http_why(CURL *easy, CURLcode rc);
 /* Authenticates the transfer as an OAuth client. `secret` may be NULL. */
 void http_set_client(CURL *easy, const char *client, const char *secret);
 
@@ -141,6 +143,8 @@ void key_source_run(struct key_source *k);
 bool key_source_ended(struct key_source *k, CURL *easy, CURLcode rc);
 
 /* ---- token.c: JSON Web Tokens, and what introspection says ---- */
+
+enum { TOKEN_CLOCKS_DIFFER_SECONDS = 60 }; /* by which an issuer's clock may be ahead */
 
 struct token_keys;
 

@@ -13,7 +13,7 @@ from lib.erasure import Clock
 from lib.guard_site import MASTER, Site
 from lib.openid_provider import CLIENT, Provider, new_key
 from lib.ports import free_ports
-from lib.server import Server
+from lib.server import ROOT, Server
 from lib.slapd import LdapSite, Slapd
 from lib.waiting import wait_until
 from logins import bearer, ended
@@ -90,7 +90,8 @@ def test_the_first_sign_in_binds_the_subject(site):
     ({"email": None}, "openid.account-claim"), ({"email": "a b"}, "cannot be"),
     ({"email": None, "userinfo": {"sub": "other", "email": "x"}}, "another user"),
     ({"alg": "none"}, "no signature"), ({"alg": "HS256"}, "HMAC"), ({"alg": "EdDSA"}, "RS256"),
-    ({"key": new_key()}, "signature")], ids=lambda value: value if isinstance(value, str) else "")
+    ({"auth_time": 4e9}, "in the future"), ({"key": new_key()}, "signature")],
+    ids=lambda value: value if isinstance(value, str) else "")
 def test_a_bad_id_token_is_refused_with_its_reason(site, claims, reason):
     user = without_password(site)
     assert reason in refusal(site, user.name, **claims)
@@ -126,6 +127,7 @@ def test_providers_differ(site, monkeypatch):
 @pytest.mark.parametrize("metadata, reason", [
     ({"issuer": "{}/"}, "add the slash to openid.issuer"),
     ({"issuer": "https://other.example"}, "differs from openid.issuer"),
+    ({"padding": "x" * 70000}, "too large"),
     ({"authorization_endpoint": "javascript:alert(1)"}, "authorization_endpoint")])
 def test_a_wrong_configuration_is_named(site, monkeypatch, metadata, reason):
     monkeypatch.setattr(site.provider, "metadata",
@@ -142,6 +144,8 @@ def test_a_password_a_role_or_a_privilege_needs_an_explicit_link(site):
     site.admin.checked("PUT", "/accounts/" + MASTER, {"password": None})
     for name in local.name, staff.name, MASTER:
         assert "must be linked" in refusal(site, name)
+        failure, = site.admin.checked("GET", "/accounts/" + name)["failures"]
+        assert failure["detail"].endswith("subject id-" + name)
     staff.put(LINK, {"sub": "id-" + staff.name})
     operator = signed_in(site, staff)
     assert operator.get("/session")["role"] == "support"
@@ -158,6 +162,24 @@ def test_a_password_a_role_or_a_privilege_needs_an_explicit_link(site):
     other = signed_in(site, local)
     c.call("DELETE", "/me" + LINK)
     assert not other.is_signed_in() and "must be linked" in refusal(site, local.name)
+
+
+def test_the_operator_replaces_and_removes_a_link(site):
+    def provider_link(*args):
+        return subprocess.run([ROOT + "/ops/tidemark", "account", "provider-link", user.name, *args,
+                               "--admin", "127.0.0.1:%d" % site.server.ports["admin"]],
+                              capture_output=True, check=False).returncode
+
+    user = without_password(site)
+    signed_in(site, user)
+    user.put("", {"password": "pw"})
+    c = signed_in(site, user)  # The link survives a later password.
+    assert provider_link("--subject", "new") == 0 and not c.is_signed_in()
+    assert "another user" in refusal(site, user.name)
+    c = signed_in(site, user, sub="new")
+    assert provider_link("--remove") == 0 and not c.is_signed_in()
+    assert provider_link("--remove") == 1
+    assert "must be linked" in refusal(site, user.name, sub="new")
 
 
 def test_an_application_password_changes_no_link(site):
@@ -253,6 +275,29 @@ def test_it_is_off_until_configured():
         f.write("openid: {issuer: 'https://login.example.org'}\n")
     check = subprocess.run([*s.command(), "--check"], capture_output=True, text=True)
     assert check.returncode != 0 and "openid.client-id" in check.stderr
+    ended(s)
+
+
+def test_a_link_needs_the_new_protocol_and_names_another_issuer(site, tmp_path):
+    (port,), other = free_ports(1), Provider()
+    s = Server(env={"TIDEMARK_PROTOCOL": "11"}, extra='console: {listen: "127.0.0.1:%d"}\n' % port +
+               other.section(tmp_path / "secret"))
+    s.start()
+    s.admin.add("joe", None)
+    c = Console(port)
+    assert "provider" not in c.send("GET", "/brand.json")[1]
+    assert "finalized" in c.send("POST", "/api/session/provider", {})[1]["error"]
+    assert s.admin.request("PUT", "/accounts/joe" + LINK, {"sub": "1"})[0] == 409
+    s.stop()
+    del s.env["TIDEMARK_PROTOCOL"]
+    s.start()
+    assert other.sign_in(c, "joe")[0] == 200
+    s.stop()
+    other.close()
+    s.env["TIDEMARKD_OPENID_ISSUER"] = site.provider.url
+    s.start()
+    assert site.provider.sign_in(c, "joe")[0] == 401
+    assert "another issuer" in s.admin.checked("GET", "/accounts/joe")["failures"][0]["detail"]
     ended(s)
 
 
