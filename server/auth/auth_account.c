@@ -560,8 +560,11 @@ static bool check_provider_link(struct auth_attempt *t, const Tm__AccountRow *ro
 {
 	const struct auth_provider_user *u = t->provider_user;
 	enum link_state state = provider_link_state(row, u->issuer, u->subject);
+	/* The provider may have given a former name to another user. */
+	bool may_be_former =
+		row->n_former_names > 0 && !account_name_same(u->name, account_current_name(row));
 
-	if (state == LINK_AUTOMATIC && u->is_privileged)
+	if (state == LINK_AUTOMATIC && (u->is_privileged || may_be_former))
 		state = LINK_MISSING;
 	bool is_excluded = state == LINK_DIFFERS || state == LINK_MISSING;
 

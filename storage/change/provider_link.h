@@ -3,7 +3,8 @@
  *
  *   OL1  An account has at most one link, to an issuer and a subject. It is part of the row, so it
  *        survives a block and a rename, and a new account with the same name does not inherit it.
- *   OL2  The first sign-in makes the link, unless the account has a role or a local password.
+ *   OL2  The first sign-in makes the link, unless the account has a role or a local password, or
+ *        was found by a former name.
  *   OL3  Removing or replacing the link ends the account's console sessions.
  *   OL4  The link accepts the response to each authorization request once.
  *   OL5  Securing removes the link if a stolen password may have made it, or if the account has a

@@ -204,6 +204,14 @@ def test_the_link_follows_a_rename_and_ends_with_the_account(site):
     assert "must be linked" in refusal(site, "new-" + user.name, sub="1")
 
 
+def test_a_former_name_makes_no_link(site):
+    user = site.user()
+    site.admin.checked("POST", user.page + "/rename", {"name": "new-" + user.name})
+    site.admin.checked("PUT", "/accounts/new-" + user.name, {"password": None})
+    assert "must be linked" in refusal(site, user.name, sub="newcomer")
+    signed_in(site, user, email="new-" + user.name, sub="owner")
+
+
 def test_securing_removes_a_link_or_demands_a_new_sign_in(site):
     local, external = site.user(), without_password(site)
     c = console(site).login(local.name)
