@@ -268,8 +268,12 @@ static void open_ports(struct front *front)
 				   .cold_check = check_stores };
 
 	open_port(&site.admin, &o);
-	site.gate = console_new(&(struct console_options){
-		.front = front, .auth = o.auth, .activity = o.activity, .metrics = metrics });
+	const struct console_options gate = {
+		.front = front, .auth = o.auth, .activity = o.activity, .metrics = metrics
+	};
+
+	if (console_open(&gate, &site.gate) != OK)
+		abort();
 	o.socket = NULL;
 	o.api = &browser_api;
 	o.gate = console_gate(site.gate);

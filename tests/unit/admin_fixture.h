@@ -216,12 +216,6 @@ partition_id router_partition(const struct router *r, const char *account)
 }
 
 /* No round through all accounts is made here. */
-unsigned router_partitions(const struct router *r)
-{
-	(void)r;
-	return 0;
-}
-
 unsigned router_next_led(const struct router *r, unsigned from)
 {
 	(void)r;

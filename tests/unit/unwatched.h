@@ -28,6 +28,12 @@ bool router_is_throttling(const struct router *r, partition_id p)
 	return false;
 }
 
+unsigned router_partitions(const struct router *r)
+{
+	(void)r;
+	return 0;
+}
+
 int router_owner_loop(const struct router *r, const char *account)
 {
 	(void)r;
