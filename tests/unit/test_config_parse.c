@@ -309,7 +309,8 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "sending, sieve, managesieve, jmap, push, about, brand, rspamd, sharing, history, "
 	       "accounts, quota, quota-warnings, retained-log, retained-log-size, "
 	       "retained-log-entries, erasure, scrub, cold, "
-	       "admin, console, tls, auth, users, oauth, limits, proxy, ldap, cluster, standby\n"
+	       "admin, console, tls, auth, users, oauth, openid, limits, proxy, ldap, cluster, "
+	       "standby\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");
