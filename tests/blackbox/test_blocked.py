@@ -88,9 +88,7 @@ def test_a_blocked_account(server, dovecot, service):
 
     dovecot.set_users({"bob": "pw"}, bob="nologin=y reason=Please_pay")
     wait_until(lambda: not plain(s, "bob", phone).ok)
-    session.okay("NOOP")  # as with Dovecot: it ends when the operator says so
-    s.admin.checked("POST", "/accounts/bob/kick", {})
-    session.expect_closed()
+    session.expect_closed()  # The user has departed.
     other = connect_from(s, "127.0.0.2")  # where nothing is remembered
     for r in (plain(s, "bob", phone), bearer(s, "XOAUTH2", "bob", "bob"),
               other.cmd("LOGIN bob pw"), plain(s, "bob", "pw")):

@@ -43,7 +43,8 @@ def check(folder: Path, option: str) -> "subprocess.CompletedProcess[str]":
 def test_the_brand_is_public_and_survives_a_bad_logo(site: Site) -> None:
     site.server.wait_log("cannot show brand.logo")
     logo, c = Path(site.server.path("logo.svg")), console(site)
-    brand = {"name": NAME, "color": "#FFcc00", "help_url": HELP, "logo": None}
+    brand = {"name": NAME, "color": "#FFcc00", "help_url": HELP, "logo": None,
+             "provider": "Example ID"}
     assert c.send("GET", "/brand.json")[1] == brand
     logo.write_bytes(SVG)
     assert c.send("GET", "/brand.json")[1] == {
