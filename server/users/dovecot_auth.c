@@ -13,7 +13,8 @@
  * address would after failures there, right ones too; server/auth/throttle.h does better.
  *
  * Of the fields behind OK and PASS those count that Dovecot's login program obeys:
- *	nologin               the account is blocked
+ *	nologin               the login is refused. A passdb may set it for some services only, so
+ *	                      the question is repeated for others before the user counts as disabled
  *	reason                why, for people
  *	proxy, proxy_maybe    the account's mail is on another server
  * and behind FAIL code=pass_expired and temp_fail. Dovecot itself obeys allow_nets, fail,
@@ -155,18 +156,19 @@ static void put_response(struct buf *out, const struct ask *q)
 static void put_question(struct dovecot_auth *d, const struct ask *q)
 {
 	unsigned id = (unsigned)q->id;
+	const char *service = q->other_service != NULL ? *q->other_service : q->service;
 
 	if (d->out.bytes == 0)
 		d->read_ms = clock_boot_ms();
 	if (q->about == USERS_NAME || q->by_name) {
 		buf_printf(&d->out, "USER\t%u\t%s\tservice=lmtp\n", id, q->account);
 	} else if (q->about == USERS_ACCESS) {
-		buf_printf(&d->out, "PASS\t%u\t%s\tservice=%s\trip=%s\n", id, q->account,
-			   q->service, q->address);
+		buf_printf(&d->out, "PASS\t%u\t%s\tservice=%s\trip=%s\n", id, q->account, service,
+			   q->address);
 	} else {
 		buf_printf(&d->out,
 			   "AUTH\t%u\tPLAIN\tservice=%s\tsecured\tno-penalty\trip=%s\tresp=", id,
-			   q->service, q->address);
+			   service, q->address);
 		put_response(&d->out, q);
 		buf_putc(&d->out, '\n');
 	}
@@ -250,23 +252,56 @@ static char *text_of(const char *said)
 	return g_string_free(line, line->len == 0);
 }
 
-/* Of what is right: may the account log in? */
-static void take_fields(struct dovecot_auth *d, struct ask *q, char **fields)
+static void record_status(struct dovecot_auth *d, struct ask *q, const char *user, bool is_disabled)
 {
-	const char *user = field(fields, "user");
-	bool is_disabled = field(fields, "nologin") != NULL;
-
-	q->answer.mail_elsewhere =
-		field(fields, "proxy") != NULL || field(fields, "proxy_maybe") != NULL;
-	if (is_disabled)
-		q->why = text_of(field(fields, "reason"));
 	users_record_disabled(d->users, q,
 			      &(struct user_status){ .account = user == NULL
 									? q->account
 									: (char *)(uintptr_t)user,
 						     .server.name = "dovecot",
 						     .is_disabled = is_disabled });
-	users_answer(d->users, q, is_disabled ? USERS_BLOCKED : USERS_YES, user);
+}
+
+/* Returns false if no service is left. */
+static bool ask_for_other_service(struct dovecot_auth *d, struct ask *q)
+{
+	static const char *const services[] = { "imap", "pop3", "jmap", NULL };
+
+	q->other_service = q->other_service == NULL ? services : q->other_service + 1;
+	if (g_strcmp0(*q->other_service, q->service) == 0)
+		q->other_service++;
+	if (*q->other_service == NULL)
+		return false;
+	dovecot_auth_start(d, q);
+	return true;
+}
+
+/* A failure ends the search, because Dovecot delays each one by seconds. */
+static void take_other_service(struct dovecot_auth *d, struct ask *q, bool is_right, char **fields)
+{
+	bool is_allowed = is_right && field(fields, "nologin") == NULL;
+
+	if (is_right && !is_allowed && ask_for_other_service(d, q))
+		return;
+	if (!is_allowed)
+		record_status(d, q, is_right ? field(fields, "user") : NULL, true);
+	users_answer(d->users, q, USERS_BLOCKED, NULL);
+}
+
+/* Of what is right: may the account log in? */
+static void take_fields(struct dovecot_auth *d, struct ask *q, char **fields)
+{
+	const char *user = field(fields, "user");
+
+	q->answer.mail_elsewhere =
+		field(fields, "proxy") != NULL || field(fields, "proxy_maybe") != NULL;
+	if (field(fields, "nologin") != NULL) {
+		q->why = text_of(field(fields, "reason"));
+		(void)ask_for_other_service(d, q);
+		return;
+	}
+	record_status(d, q, user, false);
+	users_answer(d->users, q, USERS_YES, user);
 }
 
 static void take_no(struct dovecot_auth *d, struct ask *q, char **fields)
@@ -324,7 +359,9 @@ static void take_answer(struct dovecot_auth *d, char **fields)
 	if (q == NULL || !(yes || unknown || strcmp(fields[0], "FAIL") == 0))
 		return; /* VERSION, MECH, SPID, CUID, COOKIE, DONE; or it came too late */
 	g_hash_table_remove(d->asked, &q->id);
-	if (q->about == USERS_ACCESS && unknown && !q->by_name && !q->is_master)
+	if (q->other_service != NULL)
+		take_other_service(d, q, yes, fields + 2);
+	else if (q->about == USERS_ACCESS && unknown && !q->by_name && !q->is_master)
 		look_for_name(d, q);
 	else if (q->about == USERS_ACCESS && (unknown || (q->by_name && yes)))
 		take_name(d, q, yes);

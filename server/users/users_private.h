@@ -30,10 +30,11 @@ struct ask {
 	bool unanswered; /* one of them did not answer, */
 	bool down;       /* because it is down */
 	uint64_t until_ms;
-	uint64_t id;    /* at a Dovecot */
-	bool repeated;  /* to it, since a connection broke */
-	bool is_master; /* as in struct users_question */
-	bool by_name;   /* USERS_ACCESS: it is asked whether the account exists */
+	uint64_t id;                      /* at a Dovecot */
+	bool repeated;                    /* to it, since a connection broke */
+	bool is_master;                   /* as in struct users_question */
+	bool by_name;                     /* USERS_ACCESS: it is asked whether the account exists */
+	const char *const *other_service; /* for which it is asked after `nologin`, or NULL */
 
 	struct users_answer answer; /* its strings: */
 	char *called, *why;         /* g_free(); NULL: as `account`; nothing was said */

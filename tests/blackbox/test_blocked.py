@@ -176,6 +176,27 @@ def test_accounts_that_may_use_some_services(server, dovecot):
             assert login("only" + allowed) == (service == allowed), (allowed, service)
 
 
+def test_nologin_for_one_service_is_no_departure(server, dovecot):
+    def pop3(password):
+        p = Pop(server.host, server.ports["pop3"])
+        p.okay("USER una")
+        return p.cmd("PASS " + password)
+
+    def is_departed():
+        return "departed" in server.admin.checked("GET", "/accounts/una")
+
+    dovecot.set_users({"una": "pw"}, "pop3", una="nologin=y reason=No_POP")
+    dovecot.set_users({"una": "pw"}, "imap")
+    wait_until(lambda: plain(server, "una", "pw").ok and "No_POP" in pop3("pw"))
+    phone = app_password(server, "una")
+    session = plain(server, "una", phone).client
+    assert pop3("pw") == pop3(phone) == "-ERR [AUTH] No_POP"
+    assert plain(server, "una", "pw").ok and session.cmd("NOOP").ok and not is_departed()
+    dovecot.set_users({"una": "pw"}, una="nologin=y")
+    wait_until(lambda: pop3("pw").startswith("-ERR") and is_departed())
+    session.expect_closed()
+
+
 @pytest.mark.ci
 def test_mail_that_is_on_another_server(server, dovecot):
     """Dovecot would send its clients there. An account that is here is opened."""
