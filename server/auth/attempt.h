@@ -95,7 +95,7 @@ struct auth_attempt {
 	struct binding_state binding;               /* of the row that was read last */
 	char *entry; /* the id of the entry whose password is right, as in struct users_answer */
 	struct users_server server; /* likewise, the one that has accepted it */
-	bool has_checked_binding, has_followed_master;
+	bool has_checked_binding, has_followed_master, has_sought_master;
 	struct loop_deferred deferred;
 	struct throttle_turn turn;
 	unsigned looks; /* how often it asked for it */
@@ -219,6 +219,8 @@ void attempt_refuse(struct auth_attempt *t);
 /* Asks whether the user may still log in. Returns false if there is no need, and the caller
  * continues. */
 bool attempt_ask_for_access(struct auth_attempt *t);
+/* Ends the state ASKING. Returns false if the attempt has ended, because its client is gone. */
+bool attempt_resume(struct auth_attempt *t);
 /* Frees an attempt whose loop has ended while it was ASKING. */
 void attempt_on_loop_gone(void *data);
 

@@ -439,11 +439,9 @@ static void on_userdb(void *data, enum userdb_verdict verdict, const char *heir)
 	struct auth_attempt *t = data;
 
 	(void)heir;
-	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
-	t->state = QUEUED;
-	if (t->dropped) {
-		attempt_end(t);
-	} else if (t->acts_for.bytes != 0 && t->master == NULL) {
+	if (!attempt_resume(t))
+		return;
+	if (t->acts_for.bytes != 0 && t->master == NULL) {
 		on_userdb_of_master(t, verdict);
 	} else if (userdb_is_removal(verdict) && t->master == NULL) {
 		attempt_refuse_departed(t, true);
@@ -501,11 +499,9 @@ static void on_newcomer(void *data, enum newcomer how, const char *account)
 {
 	struct auth_attempt *t = data;
 
-	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
-	t->state = QUEUED;
-	if (t->dropped) {
-		attempt_end(t);
-	} else if (how == NEWCOMER_HERE) {
+	if (!attempt_resume(t))
+		return;
+	if (how == NEWCOMER_HERE) {
 		struct buf *name = t->acts_for.bytes != 0 ? &t->acts_for : &t->name;
 
 		buf_reset(name);
@@ -651,6 +647,37 @@ static void on_master(struct auth_attempt *t, const Tm__AccountRow *row)
 		attempt_enter(t);
 }
 
+static void on_master_sought(void *data, enum newcomer how, const char *account)
+{
+	struct auth_attempt *t = data;
+
+	(void)account;
+	if (!attempt_resume(t))
+		return;
+	if (how == NEWCOMER_HERE) {
+		t->checks_master = true;
+		attempt_read_row(t, t->name.at);
+	} else {
+		attempt_enter(t);
+	}
+}
+
+/* A master user whom the userdb knows gets an account, because only that can record a departure.
+ * Returns false if there is nothing to ask. */
+static bool seek_master(struct auth_attempt *t)
+{
+	struct users *u = auth_newcomers(t->auth);
+
+	if (t->who.id.v != 0 || t->has_sought_master || u == NULL || !users_know(u, USERS_NAME) ||
+	    !router_knows(front_router(t->peer.front), FEATURE_BINDING))
+		return false;
+	t->has_sought_master = true;
+	t->state = ASKING;
+	newcomer_find(u, t->peer.front, t->name.at,
+		      &(struct newcomer_asker){ on_master_sought, attempt_on_loop_gone, t });
+	return true;
+}
+
 /* A master user ignores the restrictions of the entered account, but not the master's own. */
 void attempt_enter(struct auth_attempt *t)
 {
@@ -666,7 +693,7 @@ void attempt_enter(struct auth_attempt *t)
 		attempt_read_row(t, t->name.at);
 		return;
 	}
-	if (t->acts_for.bytes != 0 && !check_credential_kind(t))
+	if (t->acts_for.bytes != 0 && (seek_master(t) || !check_credential_kind(t)))
 		return;
 	if (t->acts_for.bytes != 0 && t->refusal != NULL) {
 		finish_restricted(t);

@@ -11,8 +11,6 @@
 #include "server/auth/login_share.h"
 #include "storage/base/account_row.h"
 
-#include <assert.h>
-
 #define OTHER_PERSON_TEXT "This name belongs to another user's account"
 
 void attempt_refuse_departed(struct auth_attempt *t, bool is_removed)
@@ -34,23 +32,12 @@ bool attempt_is_of_other_entry(const struct auth_attempt *t)
 	       strcmp(t->entry, t->binding.entry) != 0;
 }
 
-/* Returns false if the attempt has ended, because its client is gone. */
-static bool resume_attempt(struct auth_attempt *t)
-{
-	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
-	t->state = QUEUED;
-	if (!t->dropped)
-		return true;
-	attempt_end(t);
-	return false;
-}
-
 /* ---- from the entry to the account ---- */
 
 static void on_namesake_checked(void *data, const struct binding_result *r)
 {
 	(void)r;
-	if (resume_attempt(data))
+	if (attempt_resume(data))
 		attempt_refuse_other_person(data);
 }
 
@@ -68,7 +55,7 @@ static void on_account_of_login(void *data, enum entry_account how, const Tm__Ac
 							 .data = t });
 		return;
 	}
-	if (!resume_attempt(t))
+	if (!attempt_resume(t))
 		return;
 	if (how == ENTRY_UNAVAILABLE) {
 		attempt_finish(t, AUTH_UNAVAILABLE);
@@ -121,7 +108,7 @@ static void on_binding_checked(void *data, const struct binding_result *r)
 	bool is_open = r->finding == BINDING_NONE || r->finding == BINDING_UNKNOWN;
 	bool has_departed = t->is_disabled || t->binding.is_removed;
 
-	if (!resume_attempt(t))
+	if (!attempt_resume(t))
 		return;
 	if (is_open ? has_departed : r->finding != BINDING_PRESENT)
 		attempt_refuse_departed(t, is_open ? t->binding.is_removed

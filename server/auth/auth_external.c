@@ -222,6 +222,16 @@ static void on_said(void *data, const struct users_answer *a)
 		take_answer(t, a);
 }
 
+bool attempt_resume(struct auth_attempt *t)
+{
+	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
+	t->state = QUEUED;
+	if (!t->dropped)
+		return true;
+	attempt_end(t);
+	return false;
+}
+
 void attempt_on_loop_gone(void *data)
 {
 	attempt_free(data);
@@ -232,6 +242,8 @@ void attempt_ask(struct auth_attempt *t)
 	bool has_token = t->sasl != NULL && sasl_takes_tokens(t->sasl);
 	enum users_about about = has_token ? USERS_TOKEN : USERS_PASSWORD;
 	const char *login_name = t->login_name != NULL ? t->login_name : t->name.at;
+	bool names_bound_account =
+		t->login_name == NULL && t->binding.entry[0] != '\0' && !t->binding.is_removed;
 	const struct users_question q = {
 		.about = t->access_name != NULL ? USERS_ACCESS : about,
 		.account = t->access_name != NULL ? t->access_name : login_name,
@@ -242,6 +254,7 @@ void attempt_ask(struct auth_attempt *t)
 		.spares_directory =
 			t->in_vain || t->names_local_account || certain_failure(t) != NULL,
 		.pads_search = t->access_name == NULL && !t->has_searched,
+		.bound_entry = names_bound_account ? t->binding.entry : NULL,
 		.secured = t->secured,
 		.login = login_share_key(t->auth, &t->peer, t->name.at),
 	};

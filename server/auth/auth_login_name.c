@@ -81,11 +81,7 @@ static void on_entry_name(void *data, const struct users_answer *a)
 {
 	struct auth_attempt *t = data;
 
-	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
-	t->state = QUEUED;
-	if (t->dropped)
-		attempt_end(t);
-	else if (attempt_take_entry_name(t, a))
+	if (attempt_resume(t) && attempt_take_entry_name(t, a))
 		read_entry_row(t);
 }
 

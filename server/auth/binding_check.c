@@ -2,6 +2,7 @@
  *
  *	the row -> its entries -> judge_account()
  *	  unbound   -> entry_account_find() -> judge_account() again, or only its status
+ *	  orphan    -> a made-up id -> the removal
  *	  present   -> its status -> its name
  *	  missing   -> vanishing_weigh() -> the removal -> who has the name now */
 #include "server/auth/binding_check.h"
@@ -24,6 +25,7 @@ struct account_comparison {
 	struct arena arena;
 	const Tm__AccountRow *row;
 	const char *name, *used_name; /* the row's current name, and one that it answers to */
+	const char *orphan_id;
 	struct entry_list *wanted, *found;
 	const struct user_entry *entry; /* in `found`: its own, or the one that has its name */
 	bool has_only_own_names;        /* `found` answers `wanted`, and not a larger request */
@@ -73,12 +75,6 @@ static void take_row(struct account_comparison *c, const Tm__AccountRow *row)
 	c->used_name = c->request.used_name != NULL && account_answers_to(row, c->request.used_name)
 			       ? c->request.used_name
 			       : c->name;
-}
-
-static Tm__ChangeBinding *ask_to_report(const struct account_comparison *c, struct ask *a)
-{
-	return binding_ask_report(a, c->request.key, c->request.id, account_binding(c->row)->entry,
-				  c->found->server);
 }
 
 static bool may_lift(const struct account_comparison *c, const char *reporter)
@@ -181,7 +177,8 @@ static void follow_status(struct account_comparison *c)
 		return;
 	}
 	struct ask *a = ask_new(front_loop(c->front));
-	Tm__ChangeBinding *op = ask_to_report(c, a);
+	Tm__ChangeBinding *op =
+		binding_ask_report(a, c->request.key, c->request.id, b->entry, c->found->server);
 
 	op->disabled = binding_verdict_of(is_disabled);
 	if (is_back)
@@ -281,6 +278,13 @@ static void weigh_absence(struct account_comparison *c)
 				&(struct vanishing_requester){ on_weighed, on_comparison_gone, c });
 }
 
+static void report_removal(struct account_comparison *c, struct ask *a, const char *entry)
+{
+	binding_ask_report(a, c->request.key, c->request.id, entry, c->found->server)->removed =
+		binding_verdict_of(true);
+	ask_send_op(a, on_removal_reported, c);
+}
+
 static void judge_absence(struct account_comparison *c)
 {
 	if (c->row->binding->removed_by[0] != '\0') {
@@ -290,10 +294,7 @@ static void judge_absence(struct account_comparison *c)
 	} else if (!c->has_weighed) {
 		weigh_absence(c);
 	} else {
-		struct ask *a = ask_new(front_loop(c->front));
-
-		ask_to_report(c, a)->removed = binding_verdict_of(true);
-		ask_send_op(a, on_removal_reported, c);
+		report_removal(c, ask_new(front_loop(c->front)), c->row->binding->entry);
 	}
 }
 
@@ -314,6 +315,48 @@ static void on_account_of_entry(void *data, enum entry_account how, const Tm__Ac
 	follow_status(c);
 }
 
+/* With these options, the account is already closed, so the binding locks no user out. Without
+ * witnesses, the server may be empty. */
+bool binding_may_be_orphan(const struct front *f, int64_t last_login)
+{
+	const struct config *c = front_config(f);
+
+	if (last_login == 0 || !c->users.follow_userdb || c->users.dovecot_find != NULL ||
+	    binding_problems_has(binding_problems_of(f), BINDING_VANISHED))
+		return false;
+	struct entry_list *witnesses = witnesses_except(users_witnesses(binding_directory(f)), "");
+	bool has_witnesses = witnesses->entries->len > 0;
+
+	entry_list_unref(&witnesses);
+	return has_witnesses;
+}
+
+static bool is_orphan(const struct account_comparison *c)
+{
+	return c->has_only_own_names && c->found->entries->len == 0 && c->found->server.is_first &&
+	       account_is_bindable(c->row) && binding_may_be_orphan(c->front, c->row->last_login);
+}
+
+static void on_orphan_bound(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct account_comparison *c = data;
+
+	if (r->outcome == TM__OUTCOME__DONE)
+		report_removal(c, a, c->orphan_id);
+	else
+		finish_comparison(c, BINDING_UNKNOWN);
+}
+
+static void bind_orphan(struct account_comparison *c)
+{
+	g_autofree char *uuid = g_uuid_string_random();
+	g_autofree char *id = g_strconcat("entryuuid/", uuid, NULL);
+
+	c->orphan_id = arena_strdup(&c->arena, span_str(id));
+	binding_send_entry(ask_new(front_loop(c->front)), c->row, id,
+			   TM__CHANGE_BINDING__ACTION__BIND, on_orphan_bound, c);
+}
+
 /* An account that only has a further address of an entry, and that no user has opened, may be
  * meant for someone else. The entry's user binds it by logging in. */
 static void judge_unbound(struct account_comparison *c)
@@ -321,6 +364,10 @@ static void judge_unbound(struct account_comparison *c)
 	size_t count = 0;
 
 	c->entry = entry_holding(c->found, c->name, "", &count);
+	if (is_orphan(c)) {
+		bind_orphan(c);
+		return;
+	}
 	if (count != 1) {
 		finish_comparison(c, BINDING_NONE);
 		return;
@@ -382,9 +429,10 @@ static void on_compared_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	}
 	entry_list_want(c->wanted, account_binding(row)->entry, c->name, row->former_names,
 			row->n_former_names);
+	/* It may have been bound since then, or ldap.filter may find it by another attribute. */
 	if (c->found != NULL && entry_list_find(c->found, account_binding(row)->entry) == NULL &&
-	    account_is_bound(row))
-		entry_list_unref(&c->found); /* It may have been bound since then. */
+	    (account_is_bound(row) || entry_holding(c->found, c->name, "", NULL) == NULL))
+		entry_list_unref(&c->found);
 	if (c->found != NULL) {
 		judge_account(c);
 		return;

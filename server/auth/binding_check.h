@@ -3,7 +3,11 @@
  * problem (binding_problems.h).
  *
  * A missing entry is a removal with users.follow-userdb, or if another entry has the account's
- * name, but never while many are missing (vanishing.h). Thread: the front's loop. */
+ * name, but never while many are missing (vanishing.h). An orphan is an account whose user has
+ * logged in, and has lost the entry before it could be bound. It is bound to an id that no entry
+ * has, so that a later namesake is another person.
+ *
+ * Thread: the front's loop. */
 #ifndef SERVER_AUTH_BINDING_CHECK_H
 #define SERVER_AUTH_BINDING_CHECK_H
 
@@ -43,6 +47,8 @@ struct binding_request {
 	void *data;
 };
 
+/* Returns whether an unbound account without an entry may be that of a user who has left. */
+bool binding_may_be_orphan(const struct front *f, int64_t last_login);
 /* Requires binding_directory(). Copies the request. */
 void binding_check(struct front *f, const struct binding_request *request);
 

@@ -1,6 +1,7 @@
 #include "server/auth/newcomer.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/auth.h"
 #include "server/auth/binding.h"
 #include "server/auth/binding_check.h"
 #include "server/auth/entry_account.h"
@@ -26,6 +27,22 @@ struct coming {
 	bool is_cached, skips_cache;
 	bool is_vouched_for; /* by a token, so no entry is needed */
 };
+
+static bool may_create(const struct front *f)
+{
+	return auth_newcomers(front_options(f)->auth) != NULL;
+}
+
+struct users *newcomer_server(const struct front *f)
+{
+	struct users *directory = binding_directory(f);
+
+	if (may_create(f))
+		return auth_newcomers(front_options(f)->auth);
+	return directory != NULL && users_directory_state(directory) == DIRECTORY_ANSWERS
+		       ? directory
+		       : NULL;
+}
 
 static void end(struct coming *n, enum newcomer how)
 {
@@ -75,6 +92,10 @@ static void on_stored_name(void *data, struct ask *a, const Tm__ReadFrame *f, co
 /* The account may already exist under the other spelling of its domain. */
 static void create(struct coming *n)
 {
+	if (!may_create(n->front)) {
+		end(n, NEWCOMER_UNKNOWN);
+		return;
+	}
 	stored_name_find(ask_new(front_loop(n->front)), &(struct name_query){ .name = n->account },
 			 on_stored_name, n);
 }
@@ -156,6 +177,9 @@ static void on_said(void *data, const struct users_answer *a)
 
 	n->is_cached = a->is_cached;
 	if (said == USERS_YES && !n->is_vouched_for && !take_called(n, a->account))
+		said = USERS_NO;
+	if (!may_create(n->front) &&
+	    (said != USERS_YES || !account_name_same(n->account, n->asked)))
 		said = USERS_NO;
 	if (said == USERS_YES && a->entry != NULL && binding_directory(n->front) != NULL)
 		entry_account_find(n->front, a->entry, a->account, NULL, true,

@@ -20,7 +20,10 @@ struct newcomer_asker {
 	void *data;
 };
 
-/* Ask whether it exists, and make it. `account`: normalised; copied. */
+/* Returns the server for newcomer_find(), or NULL if it would find nothing. */
+struct users *newcomer_server(const struct front *f);
+/* Ask whether it exists, and make it. `account`: normalised; copied. Without users.create-accounts,
+ * it finds only a bound account whose entry has got that name, and an outage is no obstacle. */
 void newcomer_find(struct users *u, struct front *f, const char *account,
 		   const struct newcomer_asker *a);
 /* Makes it, unless the name belongs to an LDAP entry that already has an account. */

@@ -190,8 +190,8 @@ static bool differs_from_entry(struct entry_sweep *s, const Tm__ListedAccount *a
 		binding_problems_note_entry(binding_problems_of(s->front),
 					    own != NULL ? own : holder);
 	if (b->entry[0] == '\0')
-		return holder != NULL &&
-		       (holder->id[0] != '\0' || holder->is_disabled != is_disabled);
+		return holder != NULL ? holder->id[0] != '\0' || holder->is_disabled != is_disabled
+				      : binding_may_be_orphan(s->front, a->last_login);
 	if (own != NULL)
 		return is_removed || own->is_disabled != is_disabled ||
 		       !entry_has_address(own, name) || has_lost_a_name(s, a, b->entry);

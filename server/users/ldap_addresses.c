@@ -2,6 +2,7 @@
 
 #include "server/users/ldap_entry.h"
 #include "server/users/ldap_filter.h"
+#include "server/users/ldap_identity.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -141,25 +142,32 @@ static char *filter_for_users(LDAP *handle, LDAPMessage *candidates, const struc
 static struct ldap_owner choose_owner(LDAP *handle, LDAPMessage *users,
 				      const struct ldap_options *o, const char *address)
 {
-	g_autofree char *owner = NULL;
+	LDAPMessage *owner = NULL;
 	size_t count = 0;
 
 	for (LDAPMessage *entry = ldap_first_entry(handle, users); entry != NULL;
 	     entry = ldap_next_entry(handle, entry)) {
 		g_autofree char *name = folded_name(handle, entry, o);
 
-		if (name != NULL && strcmp(name, address) == 0)
-			return (struct ldap_owner){ .name = g_steal_pointer(&name) };
+		if (name != NULL && strcmp(name, address) == 0) {
+			owner = entry;
+			count = 1;
+			break;
+		}
 		if (name != NULL && has_address(handle, entry, o, address) && count++ == 0)
-			owner = g_steal_pointer(&name);
+			owner = entry;
 	}
-	return (struct ldap_owner){ count == 1 ? g_steal_pointer(&owner) : NULL, count > 1 };
+	if (count != 1)
+		return (struct ldap_owner){ .is_ambiguous = count > 1 };
+	return (struct ldap_owner){ .name = folded_name(handle, owner, o),
+				    .id = ldap_identity_of(handle, owner, o) };
 }
 
 int ldap_addresses_find_owner(struct ldap_link *link, const struct ldap_options *o,
 			      const char *address, struct ldap_owner *ret)
 {
-	g_autofree const char **attributes = ldap_addresses_request(o, (const char *[]){ NULL });
+	g_autofree const char **attributes =
+		ldap_addresses_request(o, (const char *[]){ LDAP_ID_ATTRIBUTES(o), NULL });
 	g_autofree char *address_filter = filter_for_address(o, address);
 	g_autofree char *user_filter = NULL;
 	struct ldap_query query = { o->base, address_filter, attributes, CANDIDATES_MAX };

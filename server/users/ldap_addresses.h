@@ -20,6 +20,7 @@ LDAPMessage *ldap_addresses_entry_named(LDAP *handle, LDAPMessage *entries,
 
 struct ldap_owner {
 	char *name;        /* of the account, for g_free(); NULL: there is no single owner */
+	char *id;          /* likewise, as from ldap_identity_of() */
 	bool is_ambiguous; /* several users have the address */
 };
 /* Finds the user who has the address. Only entries that ldap.filter finds by their names are users,

@@ -75,7 +75,7 @@ char *ldap_filter_for_groups(const char *pattern, const char *dn, const char *ui
 	return fill_pattern(pattern, variables);
 }
 
-char *ldap_filter_for_other_groups(const char *pattern, const char *condition)
+char *ldap_filter_with_condition(const char *pattern, const char *condition)
 {
 	GString *filter = g_string_new(NULL);
 	size_t item = 0; /* where the innermost item begins in `filter` */

@@ -12,9 +12,9 @@ char *ldap_filter_escape(struct span value);
 char *ldap_filter_for_user(const char *pattern, const char *name);
 /* Does the same for %D, the user's DN, and %U, the user's uid. The pattern needs one of them. */
 char *ldap_filter_for_groups(const char *pattern, const char *dn, const char *uid);
-/* Returns the filter for groups with `condition` in place of each item that has %D or %U, so that
- * its other items still apply. The pattern must be valid. */
-char *ldap_filter_for_other_groups(const char *pattern, const char *condition);
+/* Returns the filter with `condition` in place of each item that has a variable, so that its other
+ * items still apply. The pattern must be valid. */
+char *ldap_filter_with_condition(const char *pattern, const char *condition);
 
 /* These return what is wrong with a pattern, or NULL. */
 const char *ldap_filter_user_flaw(const char *pattern);

@@ -62,9 +62,8 @@ static char *filter_for_primary_group(const struct group_search *s, LDAPMessage 
 
 	if (condition == NULL && read_id(handle, user, "gidNumber", &id))
 		condition = g_strdup_printf("(&(objectClass=posixGroup)(gidNumber=%u))", id);
-	return condition == NULL
-		       ? NULL
-		       : ldap_filter_for_other_groups(s->options->group_filter, condition);
+	return condition == NULL ? NULL
+				 : ldap_filter_with_condition(s->options->group_filter, condition);
 }
 
 /* ---- the searches ---- */

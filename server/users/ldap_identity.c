@@ -58,12 +58,22 @@ static void append_id_term(GString *terms, const char *id)
 	g_string_append_printf(terms, "(%.*s=%s)", (int)(slash - id), id, slash + 1);
 }
 
+char *ldap_identity_filter(const struct ldap_options *o, const char *id)
+{
+	g_autoptr(GString) term = g_string_new(NULL);
+
+	append_id_term(term, id);
+	g_autofree char *users = ldap_filter_with_condition(o->filter, term->str);
+
+	return g_strconcat("(&", term->str, users, ")", NULL);
+}
+
 static void append_name_term(GString *terms, const struct ldap_options *o, const char *name)
 {
 	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
 
 	assert(filter != NULL);
-	g_string_append_printf(terms, filter[0] == '(' ? "%s" : "(%s)", filter);
+	g_string_append(terms, filter);
 }
 
 static void take_user_entry(struct entry_list *found, LDAP *handle, LDAPMessage *entry,

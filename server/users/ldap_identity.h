@@ -12,6 +12,8 @@
 
 /* Returns the entry's id as in Binding.entry, or an empty text if it has none, for g_free(). */
 char *ldap_identity_of(LDAP *handle, LDAPMessage *entry, const struct ldap_options *o);
+/* Returns the filter that finds the user with this id under any name, for g_free(). */
+char *ldap_identity_filter(const struct ldap_options *o, const char *id);
 /* Returns the users that have one of the wanted names or ids. A user is an entry that ldap.filter
  * finds by its own name. It takes one search, and two more if an id is not under its name. *ret
  * always needs entry_list_unref(). */

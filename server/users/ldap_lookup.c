@@ -198,36 +198,50 @@ static int answer_from_entries(struct entry_lookup *k, LDAPMessage *entries, boo
 	return k->question->wants_quota ? read_settings(k) : LDAP_SUCCESS;
 }
 
-static int search_user(const struct entry_lookup *k, const char *name, LDAPMessage **ret)
+/* Frees `filter`, and replaces *entries. */
+static int search_user(const struct entry_lookup *k, char *filter, LDAPMessage **entries)
 {
 	const struct ldap_options *o = k->options;
 	const char *const wanted[] = { LDAP_STATUS_ATTRIBUTES, LDAP_PASSWORD_ATTRIBUTES,
 				       LDAP_ID_ATTRIBUTES(o),  LDAP_GROUP_ATTRIBUTES,
 				       o->quota_attribute,     NULL };
 	g_autofree const char **attributes = ldap_addresses_request(o, wanted);
-	g_autofree char *filter = ldap_filter_for_user(o->filter, name);
 
 	assert(filter != NULL);
-	return ldap_link_search(
-		k->link, &(struct ldap_query){ o->base, filter, attributes, MATCHES_MAX }, ret);
+	(void)ldap_msgfree(g_steal_pointer(entries));
+	int rc = ldap_link_search(
+		k->link, &(struct ldap_query){ o->base, filter, attributes, MATCHES_MAX }, entries);
+
+	g_free(filter);
+	return rc;
 }
 
-/* Only a password is asked for under a single spelling of its domain, and `mail` must be ASCII. */
-static int search_either_spelling(const struct entry_lookup *k, LDAPMessage **ret)
+static bool has_found_none(const struct entry_lookup *k, int rc, LDAPMessage *entries)
 {
-	const char *name = k->question->account;
-	g_autofree char *ascii = idna_address_to_ascii(name);
-	int rc = search_user(k, name, ret);
+	return rc == LDAP_SUCCESS && ldap_first_entry(ldap_link_handle(k->link), entries) == NULL;
+}
 
-	if (k->question->pads_search && rc == LDAP_SUCCESS) {
-		(void)ldap_msgfree(g_steal_pointer(ret));
-		rc = search_user(k, name, ret);
-	}
-	if (rc != LDAP_SUCCESS || k->question->about != USERS_PASSWORD ||
-	    strcmp(ascii, name) == 0 || ldap_first_entry(ldap_link_handle(k->link), *ret) != NULL)
+/* Only a password is asked for under a single spelling of its domain, and `mail` must be ASCII. The
+ * search by id takes the place of the padding, so that it reveals no account. */
+static int search_for_question(const struct entry_lookup *k, LDAPMessage **ret)
+{
+	const struct ask *q = k->question;
+	const char *pattern = k->options->filter;
+	g_autofree char *ascii = idna_address_to_ascii(q->account);
+	const char *name = q->account;
+	int rc = search_user(k, ldap_filter_for_user(pattern, name), ret);
+
+	if (q->about != USERS_PASSWORD)
 		return rc;
-	(void)ldap_msgfree(g_steal_pointer(ret));
-	return search_user(k, ascii, ret);
+	if (strcmp(ascii, name) != 0 && has_found_none(k, rc, *ret)) {
+		name = ascii;
+		rc = search_user(k, ldap_filter_for_user(pattern, name), ret);
+	}
+	if (q->bound_entry != NULL && has_found_none(k, rc, *ret))
+		return search_user(k, ldap_identity_filter(k->options, q->bound_entry), ret);
+	if (q->pads_search && rc == LDAP_SUCCESS)
+		return search_user(k, ldap_filter_for_user(pattern, name), ret);
+	return rc;
 }
 
 static int find_address_owner(const struct entry_lookup *k)
@@ -236,6 +250,7 @@ static int find_address_owner(const struct entry_lookup *k)
 	int rc = ldap_addresses_find_owner(k->link, k->options, k->question->account, &owner);
 
 	k->finding->name = owner.name;
+	k->finding->id = owner.id;
 	if (owner.is_ambiguous)
 		k->finding->flaw = "several users have this address";
 	else if (rc == LDAP_SUCCESS)
@@ -267,7 +282,7 @@ int ldap_lookup(struct ldap_link *link, const struct ldap_options *o,
 		return read_wanted_entries(&k);
 	if (q->about == USERS_ADDRESS)
 		return find_address_owner(&k);
-	int rc = search_either_spelling(&k, &entries);
+	int rc = search_for_question(&k, &entries);
 
 	if (rc == LDAP_SUCCESS || rc == LDAP_SIZELIMIT_EXCEEDED)
 		rc = answer_from_entries(&k, entries, rc == LDAP_SIZELIMIT_EXCEEDED);

@@ -203,7 +203,7 @@ static void answer_with_finding(struct ldap_job *j)
 	struct ldap_finding *f = &j->finding;
 	struct ask *q = j->question;
 
-	if (f->id != NULL)
+	if (f->id != NULL && q->about != USERS_ADDRESS) /* that search reads no status */
 		users_record_disabled(
 			s->users, q,
 			&(struct user_status){ f->name, f->id, server, f->is_disabled });

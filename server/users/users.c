@@ -114,6 +114,7 @@ static void ask_free(struct ask *q)
 	buf_wipe(&q->secret);
 	g_free(q->account);
 	g_free(q->address);
+	g_free(q->bound_entry);
 	g_free(q->called);
 	g_free(q->why);
 	g_strfreev(q->groups);
@@ -558,6 +559,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->is_master = question->is_master;
 	q->spares_directory = question->spares_directory;
 	q->pads_search = question->pads_search;
+	q->bound_entry = g_strdup(question->bound_entry);
 	q->secured = question->secured;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);

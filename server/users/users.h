@@ -119,7 +119,8 @@ struct users_question {
 	bool is_master;        /* only with USERS_ACCESS: the user wants to act for another */
 	bool spares_directory; /* the login fails anyway, so LDAP refuses without the user's bind */
 	bool pads_search;      /* LDAP searches twice, as for a login name that was resolved */
-	bool trusts_absence;   /* "no entry" needs no witnesses */
+	const char *bound_entry; /* its password counts if no entry has the name; may be NULL */
+	bool trusts_absence;     /* "no entry" needs no witnesses */
 	const struct entry_list *entries; /* for USERS_ENTRIES, where `account` is no witness */
 	int64_t secured; /* as in AccountRow; a change voids the cached passwords */
 

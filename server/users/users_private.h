@@ -19,7 +19,7 @@ struct ask {
 	bool wants_quota, skips_cache, trusts_absence, spares_directory, pads_search;
 	int64_t secured;
 	struct entry_list *wanted;
-	char *account, *address;
+	char *account, *address, *bound_entry;
 	const char *service;
 	struct buf secret; /* with a NUL behind that counts */
 

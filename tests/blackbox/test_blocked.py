@@ -142,8 +142,11 @@ def test_only_nologin_refuses_the_token_of_a_master_user(server, dovecot, servic
     assert acts_for_ida().ok  # Dovecot does not know the user.
     dovecot.set_users({"boss": "pw"}, boss="nologin=y")
     wait_until(lambda: acts_for_ida().code == "CONTACTADMIN")
-    dovecot.set_users({"boss": "pw"}, boss="allow_nets=192.0.2.0/24")
+    dovecot.set_users({"boss": "pw"})  # Only an answer that admits the user ends the departure.
     wait_until(lambda: acts_for_ida().ok)
+    dovecot.set_users({"boss": "pw"}, boss="allow_nets=192.0.2.0/24")
+    wait_until(lambda: bearer(server, "XOAUTH2", "boss", "boss").code == "CONTACTADMIN")
+    assert acts_for_ida().ok
 
 
 def test_accounts_that_may_come_from_some_addresses(server, dovecot):

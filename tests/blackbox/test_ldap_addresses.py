@@ -76,6 +76,29 @@ def test_an_address_creates_the_account_and_ends_with_its_value(site, slapd):
     assert not may_send(site, "kim@example.org", "k@example.org")
 
 
+def test_addresses_lead_to_the_entrys_account_whatever_its_name(site, slapd):
+    old, new, further = (local + "@example.org" for local in ("maiden", "married", "m"))
+    dn = slapd.add_user("maiden")
+    assert recipient(site, old) == old
+    slapd.replace(dn, "proxyAddresses", ["smtp:" + old, "smtp:" + further])
+    slapd.replace(dn, "mail", new)
+    assert [may_send(site, old, address) for address in (old, new, further)] == [True] * 3
+    assert site.log_in(old) == site.log_in(new) == "OK"
+    slapd.replace(dn, "mail", "sister@example.org")
+    site.server.admin.add("sister@example.org", "own")
+    assert recipient(site, further) == old and not may_send(site, "sister@example.org", further)
+
+
+def test_a_new_users_address_does_not_lead_to_the_former_owner_of_her_name(site, slapd):
+    dn = slapd.add_user("pat")
+    assert site.log_in("pat@example.org") == "OK"
+    slapd.replace(dn, "mail", "patrick@example.org")
+    assert site.log_in("patrick@example.org") == "OK"
+    slapd.add_user("patricia", mail="pat@example.org", proxyAddresses="smtp:tricia@example.org")
+    assert recipient(site, "tricia@example.org") == 450
+    assert not may_send(site, "patrick@example.org", "tricia@example.org")
+
+
 def test_an_address_overrides_no_account_alias_or_user(site, slapd):
     site.server.admin.add("local@example.org", "own")
     add_alias(site.server.admin, "sales@example.org", ANN)

@@ -153,6 +153,29 @@ def test_a_new_address_renames_the_account(slapd, oauth, first):
         assert site.deliver(JOE) == 250 and inbox(site, JOE, app)[1] == validity
 
 
+def test_clients_keep_the_former_name_with_the_directorys_password(slapd):
+    with LdapSite([slapd.url], {"follow-userdb": False},
+                  filter="(&(mail=%u)(!(description=gone)))") as site:
+        greet(site, JOE, ANN)
+        before = inbox(site, JOE)
+        slapd.replace(user_dn("joe"), "mail", NEW)
+        assert inbox(site, JOE) == inbox(site, NEW) == inbox(site, JOE) == before
+        assert list(site.accounts()) == [ANN, NEW] and site.log_in(JOE, "wrong") == FAILED
+        slapd.replace(user_dn("joe"), "description", "gone")
+        assert site.log_in(JOE) == FAILED
+
+
+def test_a_new_address_gets_mail_at_once_without_create_accounts(slapd):
+    with LdapSite([slapd.url], {"create-accounts": False}) as site:
+        site.server.admin.add(JOE, None)
+        greet(site, JOE)
+        slapd.replace(user_dn("joe"), "mail", NEW)
+        assert [site.deliver(NEW), site.deliver(ANN)] == [250, 550]
+        assert {name: a["messages"] for name, a in site.accounts().items()} == {NEW: 2}
+        slapd.kill()
+        assert site.deliver(BOSS) == 550
+
+
 def test_a_short_login_name_finds_the_account_of_a_reordered_entry(slapd):
     with LdapSite([slapd.url], filter="(|(mail=%u)(uid=%u))") as site:
         greet(site, JOE)
@@ -220,6 +243,25 @@ def test_accounts_of_the_last_release_are_bound_after_finalize(slapd):
         wait_until(lambda: not problems(site))
 
 
+def test_a_namesake_does_not_get_an_account_whose_user_left_before_the_upgrade(slapd):
+    with LdapSite([slapd.url], env={"TIDEMARK_PROTOCOL": "11"}, **OFTEN) as site:
+        assert site.log_in(JOE) == site.log_in(ANN) == "OK"
+        wait_until(lambda: "last_login" in site.accounts()[JOE])
+        app = site.app_password(JOE)
+        site.server.admin.add(NEW, None)  # Its user has not joined yet.
+        slapd.change(user_dn("joe"), "delete")
+        del site.server.env["TIDEMARK_PROTOCOL"]
+        restart(site)
+        wait_until(lambda: departure(site, JOE) == "removed")
+        assert site.deliver(JOE) == 550 and not problems(site)
+        slapd.add_user("joanna", mail=JOE, userPassword="hers")
+        slapd.add_user("new")
+        assert [site.log_in(JOE, "hers"), site.log_in(JOE, app)] == [BLOCKED, BLOCKED]
+        assert site.log_in(NEW) == "OK" and JOE in problems(site)["ldap_newcomer"]
+        account(site, "rebind", JOE)
+        assert site.log_in(JOE, "hers") == "OK"
+
+
 def test_an_option_names_the_id_and_without_one_the_name_decides(slapd):
     slapd.replace(user_dn("ann"), "employeeNumber", "No. 7 (*)")
     with LdapSite([slapd.url], **{"id-attribute": "employeeNumber"}) as site:
@@ -273,6 +315,20 @@ def test_a_departure_ends_the_sessions_of_a_master_user(slapd):
         acting = session(site, ANN + "*" + JOE)
         slapd.change(user_dn("joe"), "delete")
         wait_for_bye(acting)
+
+
+@pytest.mark.parametrize("first", ["token", "password"])
+def test_a_master_user_without_an_account_departs_too(slapd, oauth, first):
+    env, by_token = oauth
+    with LdapSite([slapd.url], env={**env, "TIDEMARKD_AUTH_MASTER_USERS": BOSS}) as site:
+        greet(site, JOE, ANN)
+        assert (by_token(site, BOSS, acts_for=JOE) if first == "token"
+                else site.log_in(JOE + "*" + BOSS)) == "OK"
+        slapd.change(user_dn("boss"), "delete")
+        assert by_token(site, BOSS, acts_for=JOE) == BLOCKED
+        slapd.kill()
+        restart(site)
+        assert by_token(site, BOSS, acts_for=JOE) == BLOCKED
 
 
 def test_a_restored_account_has_its_entry_and_its_departure(slapd):

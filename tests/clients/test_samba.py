@@ -198,7 +198,7 @@ def test_accounts_follow_the_guid(samba: Samba, tmp_path: Path) -> None:
         samba.tool("user", "rename", "eva", "--mail-address=" + new, "--samaccountname=new",
                    "--upn=" + new)
         wait_until(lambda: new in site.accounts())
-        assert inbox(site, "new", PASSWORD) == before
+        assert inbox(site, "new", PASSWORD) == inbox(site, eva, PASSWORD) == before
 
         leaver = session(site, leo, app)
         samba.tool("user", "disable", "leo")
