@@ -28,6 +28,7 @@ enum {
 	PIDS_MAX = 128,
 	KINDS_MAX = 12,
 	TEXT_MAX_BYTES = 1024,
+	BATCH_MAX = 1000,
 	SLICE_MS = 100, /* of the course over time */
 };
 
@@ -39,6 +40,7 @@ struct load_options {
 	bool resume; /* a client offers the TLS session of its previous connection */
 	unsigned clients, threads;
 	unsigned messages, mailboxes, changes;
+	unsigned batch;                    /* jobs: so many are one operation */
 	unsigned accounts, accounts_apart; /* that are used, and the distance of their numbers */
 	unsigned *numbers, numbers_count;  /* the values of %u, if they are listed; else NULL */
 	unsigned owners;                   /* list-shared: whose mailboxes are listed */
@@ -182,7 +184,7 @@ void load_wrong(struct load *l, _Atomic(uint64_t) *what, const char *format, ...
 extern const struct mode mode_flags_own, mode_flags_shared, mode_flags_mixed, mode_claims,
 	mode_changedsince, mode_qresync, mode_append, mode_lmtp, mode_fetch, mode_idle, mode_select,
 	mode_noop, mode_connections, mode_day, mode_flags_people, mode_flags_rest, mode_annotations,
-	mode_list_own, mode_list_shared;
+	mode_list_own, mode_list_shared, mode_jobs;
 extern const struct mode mode_search, mode_sort, mode_sort_page, mode_thread, mode_conversation,
 	mode_saved, mode_list_status, mode_logins, mode_reconnects, mode_idling;
 extern const struct mode mode_jmap_seen_shared, mode_jmap_seen_own, mode_jmap_changes,

@@ -22,6 +22,7 @@ static const struct mode *const modes[] = {
 	&mode_flags_rest,
 	&mode_annotations,
 	&mode_claims,
+	&mode_jobs,
 	&mode_changedsince,
 	&mode_qresync,
 	&mode_append,
@@ -54,35 +55,21 @@ static const struct mode *const modes[] = {
 };
 
 static const struct option known[] = {
-	{ "server", required_argument, NULL, 's' },
-	{ "lmtp", required_argument, NULL, 'l' },
-	{ "jmap", required_argument, NULL, 'J' },
-	{ "user", required_argument, NULL, 'u' },
-	{ "password", required_argument, NULL, 'p' },
-	{ "tls", no_argument, NULL, 'T' },
-	{ "clients", required_argument, NULL, 'c' },
-	{ "threads", required_argument, NULL, 'j' },
-	{ "messages", required_argument, NULL, 'm' },
-	{ "mailboxes", required_argument, NULL, 'b' },
-	{ "accounts", required_argument, NULL, 'A' },
-	{ "changes", required_argument, NULL, 'k' },
-	{ "size", required_argument, NULL, 'z' },
-	{ "seconds", required_argument, NULL, 't' },
-	{ "warm-up", required_argument, NULL, 'w' },
-	{ "rate", required_argument, NULL, 'r' },
-	{ "seed", required_argument, NULL, 'S' },
-	{ "pid", required_argument, NULL, 'i' },
-	{ "at", required_argument, NULL, 'a' },
-	{ "course", no_argument, NULL, 'C' },
-	{ "paced", no_argument, NULL, 'P' },
-	{ "numbers", required_argument, NULL, 'N' },
-	{ "tickets", no_argument, NULL, 'R' },
-	{ "text", required_argument, NULL, 'x' },
-	{ "from", required_argument, NULL, 'f' },
-	{ "in-turn", no_argument, NULL, 'I' },
-	{ "queue-ids", no_argument, NULL, 'Q' },
-	{ "help", no_argument, NULL, 'h' },
-	{ NULL, 0, NULL, 0 },
+	{ "server", required_argument, NULL, 's' },   { "lmtp", required_argument, NULL, 'l' },
+	{ "jmap", required_argument, NULL, 'J' },     { "user", required_argument, NULL, 'u' },
+	{ "password", required_argument, NULL, 'p' }, { "tls", no_argument, NULL, 'T' },
+	{ "clients", required_argument, NULL, 'c' },  { "threads", required_argument, NULL, 'j' },
+	{ "messages", required_argument, NULL, 'm' }, { "mailboxes", required_argument, NULL, 'b' },
+	{ "accounts", required_argument, NULL, 'A' }, { "changes", required_argument, NULL, 'k' },
+	{ "batch", required_argument, NULL, 'B' },    { "size", required_argument, NULL, 'z' },
+	{ "seconds", required_argument, NULL, 't' },  { "warm-up", required_argument, NULL, 'w' },
+	{ "rate", required_argument, NULL, 'r' },     { "seed", required_argument, NULL, 'S' },
+	{ "pid", required_argument, NULL, 'i' },      { "at", required_argument, NULL, 'a' },
+	{ "course", no_argument, NULL, 'C' },         { "paced", no_argument, NULL, 'P' },
+	{ "numbers", required_argument, NULL, 'N' },  { "tickets", no_argument, NULL, 'R' },
+	{ "text", required_argument, NULL, 'x' },     { "from", required_argument, NULL, 'f' },
+	{ "in-turn", no_argument, NULL, 'I' },        { "queue-ids", no_argument, NULL, 'Q' },
+	{ "help", no_argument, NULL, 'h' },           { NULL, 0, NULL, 0 },
 };
 
 static void print_help(FILE *to)
@@ -194,6 +181,7 @@ static void take_option(struct load_options *o, int option, char *value)
 	case 'b': o->mailboxes = take_number(value, 1); break;
 	case 'A': o->accounts = take_number(value, 1); break;
 	case 'k': o->changes = take_number(value, 1); break;
+	case 'B': o->batch = take_number(value, 1); break;
 	case 'z': take_size(o, value); break;
 	case 't': o->seconds = take_real(value); break;
 	case 'w': o->warm_up = take_real(value); break;
@@ -225,6 +213,8 @@ static void complete(struct load_options *o, const struct mode *m)
 		bench_die("--jmap HOST:PORT is missing");
 	if (o->seconds < 0.1)
 		bench_die("--seconds must be at least 0.1");
+	if (o->batch > BATCH_MAX)
+		bench_die("--batch must be at most %d", BATCH_MAX);
 	if (o->at_command != NULL && o->at_seconds >= o->seconds)
 		bench_die("--at is later than the end of the run");
 	if (o->resume && (!o->tls || (m->wants & LOGS_IN) == 0))
@@ -287,6 +277,7 @@ int main(int argc, char **argv)
 				  .messages = 1000,
 				  .mailboxes = 100,
 				  .changes = 10,
+				  .batch = 1,
 				  .size_min = 1024,
 				  .size_max = 4096,
 				  .seconds = 5,

@@ -34,6 +34,8 @@ static void set_options(json_t *j, const struct load *l)
 		set_int(j, "mailboxes", o->mailboxes);
 	if (l->mode == &mode_changedsince || l->mode == &mode_qresync)
 		set_int(j, "changes", o->changes);
+	if (l->mode == &mode_jobs)
+		set_int(j, "batch", o->batch);
 	set_int(j, "accounts", o->accounts * o->accounts_apart);
 	set_int(j, "size_min", o->size_min);
 	set_int(j, "size_max", o->size_max);

@@ -63,6 +63,6 @@ int store_queue_folders(struct store_snapshot *s, partition_id p, account_id a, 
 {
 	struct folder_walk w = { s, p, a, arena, to };
 
-	to->queue_folders = arena_alloc(arena, QUEUE_FOLDERS_MAX * sizeof(*to->queue_folders));
+	to->queue_folders = arena_alloc(arena, QUEUE_FOLDERS_MAX * sizeof(Tm__QueueFolder *));
 	return store_mailbox_names(s, p, a, arena, take_folder, &w);
 }

@@ -17,7 +17,7 @@ from tidemark.bench.mail import write_mixed
 HERE = os.path.dirname(os.path.abspath(__file__))
 BENCH = os.path.join(os.path.dirname(binary()), "bench")
 MODES = ["flags-shared", "flags-own", "flags-mixed", "flags-people", "flags-rest", "claims",
-         "changedsince", "qresync",
+         "jobs", "changedsince", "qresync",
          "append", "lmtp", "fetch", "idle", "select", "noop", "connections", "day",
          "list-own", "list-shared", "list-status", "search", "sort", "sort-page", "thread",
          "conversation", "saved", "logins", "reconnects", "idling"]
@@ -69,6 +69,12 @@ def test_messages_come_from_a_file(server, users, tmp_path, mode):
     (tmp_path / "mail").write_bytes(b"Subject: a dot\r\n\r\n.\r\n\0")
     code, _, said = finish(start(server, mode, "--from", tmp_path / "mail"))
     assert code == 2 and "--from" in said
+
+
+def test_jobs_pass_in_batches(server, users):
+    code, result, said = finish(start(server, "jobs", "--batch", "25", "--messages", "300",
+                                      "--paced"), "600 40\n")
+    assert (code, said) == (0, "") and (result["batch"], result["counted"]) == (25, 40)
 
 
 def test_cold(tmp_path):
@@ -139,6 +145,7 @@ def test_an_option_that_does_not_apply(server, users, mode, option):
     ("flags-shared", ["bench-2000-0", "1:*", "+FLAGS", r"\Flagged"]),
     ("flags-people", ["bench-2000-0", "1:*", "+FLAGS", r"\Flagged"]),
     ("claims", ["bench-queue-2000", "1:*", "+FLAGS", "$claimed"]),
+    ("jobs", ["bench-jobs", "*", "+FLAGS", r"\Deleted", "expunge"]),
     ("append", ["bench-append", "1", "+FLAGS", r"\Deleted", "expunge"]),
 ])
 def test_what_is_wrong_fails(server, users, mode, changes):

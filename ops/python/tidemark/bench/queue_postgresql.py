@@ -148,7 +148,7 @@ def connect_when_ready(server: subprocess.Popen[bytes], port: int, password: str
 
 
 @contextlib.contextmanager
-def running(folder: str) -> Iterator[Queue]:
+def running(folder: str) -> Iterator[Table]:
     programs, port, password = programs_folder(), free_port(), secrets.token_hex(16)
     data, password_file = os.path.join(folder, "data"), os.path.join(folder, "password")
     os.mkdir(folder, 0o700)

@@ -7,7 +7,7 @@ import os
 import tempfile
 from collections import Counter
 
-from . import queue_postgresql, queue_tidemark
+from . import queue_parts, queue_postgresql, queue_tidemark
 from .client import Wrong
 from .cost import publish
 from .cost_report import Json, number, table
@@ -101,16 +101,24 @@ def report(lines: list[Json]) -> str:
          "server CPU : empty"), [row(line) for line in lines if line["run"] == "queue"])
 
 
+def measure_parts(names: list[str], counts: list[int], folder: str,
+                  o: argparse.Namespace) -> list[Json]:
+    return [line for part in queue_parts.parse_parts(o.lean)
+            if (entrants := queue_parts.entrants_of(part, names, max(counts), o.jobs))
+            for line in queue_parts.run_part(part, entrants, folder, o.jobs, o.runs)]
+
+
 def main(o: argparse.Namespace) -> int:
     names, counts = parse_options(o)
+    measure_all = measure_parts if o.lean else measure_states
     require_space(o.data, len(names) * (2 * NODE_BYTES + o.jobs * JOB_DISK_BYTES))
     os.makedirs(o.out, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="tidemark-queue-", dir=o.data) as folder:
         os.chmod(folder, 0o711)  # for PostgreSQL's user
         try:
-            lines = [machine(folder), *measure_states(names, counts, os.path.abspath(folder), o)]
+            lines = [machine(folder), *measure_all(names, counts, os.path.abspath(folder), o)]
         except Wrong as e:
             say("wrong result: %s" % e)
             return 1
-    publish(lines, o.out, "queue.jsonl", report)
+    publish(lines, o.out, "queue.jsonl", queue_parts.report if o.lean else report)
     return 0

@@ -16,6 +16,8 @@ IMAP_MODES = """
       1/n as often as the first.
     - annotations: as flags-shared, with a message annotation (RFC 5257) instead of a flag.
     - claims: a queue: clients claim each message exactly once with STORE (UNCHANGEDSINCE).
+    - jobs: workers speak the protocol for backlogs of docs/queues.md, with --messages jobs
+      waiting. An operation enqueues, claims, reads, completes and removes --batch jobs.
     - changedsince: a client resynchronizes after --changes changes with FETCH (CHANGEDSINCE).
     - qresync: as changedsince, with SELECT (QRESYNC).
     - append, lmtp: new messages are stored (lmtp also requires --lmtp HOST:PORT).
@@ -82,6 +84,7 @@ LOAD = (
     Option("--messages", "N", "Messages per mailbox (default 1000)."),
     Option("--mailboxes", "N", "Mailboxes for flags-mixed, flags-rest and list-* (default 100)."),
     Option("--changes", "N", "Changes for changedsince and qresync (default 10)."),
+    Option("--batch", "N", "Jobs for each command in the mode jobs (default 1)."),
     Option("--size", "MIN-MAX", "Message size in bytes (default 1024-4096)."),
     Option("--text", "BYTES", "The text in each message; the rest is an attachment."),
     Option("--from", "FILE", """Send the messages in FILE in turn, instead of generated ones. Each
@@ -291,8 +294,22 @@ COMMAND = Command(
           were claimed, completed and removed in batches of 100. Each run alternates with one on
           a new, empty server. CPU time includes writing rows, the search index and a checkpoint,
           but not PostgreSQL's VACUUM. The exit code is 1 if a job is lost, changed or completed
-          twice. The results are also in queue.jsonl in the --out directory.""", (),
-          (Option("--jobs", "N", "The size of the backlog (default 1,000,000).", options.integer,
+          twice. The results are also in queue.jsonl in the --out directory.
+
+          With --lean, the clients are in C: the load generator's mode jobs on an account that is
+          marked as a queue, and pgbench with prepared statements. Each enqueue is a commit, and
+          each completion shares its round trip with the next claim, for PostgreSQL also its
+          commit. CPU time then includes VACUUM, compactions and the collection of bodies. The
+          servers take turns in --runs slices, with the highest number of --workers. With N as
+          --jobs, the parts are:
+
+          - compare: N/5 jobs pass a backlog of 10,000.
+          - batches: N jobs pass a backlog of 50,000, in batches of 100.
+          - cluster: as compare, on three Tidemark nodes.
+          - turnover: N jobs pass a backlog of N, and one of 1,000.
+          - endurance: N/2 jobs pass a backlog of 1,000 after N jobs, and again after 5 N.""", (),
+          (Option("--lean", "PART,...", "Run these parts instead, or all.", default=""),
+           Option("--jobs", "N", "The size of the backlog (default 1,000,000).", options.integer,
                   1000000),
            Option("--workers", "N,...", "The numbers of workers (default: 1,32).", default="1,32"),
            Option("--servers", "A,B", "Any of tidemark, postgresql (default: both).",
