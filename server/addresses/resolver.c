@@ -100,12 +100,12 @@ struct resolver {
 	struct hop hop;
 	struct recipient_names names;
 	size_t name_at;
-	bool asks_directory;        /* the names are tried as users' further addresses */
 	const char *owner_name;     /* of the entry with such an address */
 	const char *owner_id;       /* likewise, or NULL */
-	bool has_asked_server;      /* about this name */
 	const Tm__ReadFrame *match; /* the account or alias with this name */
 	const char *match_detail;   /* while the userdb is asked about that account */
+	bool asks_directory;        /* the names are tried as users' further addresses */
+	bool has_asked_server;      /* about this name */
 	bool has_asked_userdb;
 	bool has_heir; /* another user has taken over the address of a removed one */
 	bool has_domain;
@@ -659,15 +659,13 @@ static void on_owner_account(void *data, struct ask *a, const Tm__ReadFrame *f, 
 	(void)a;
 	g_free(r->names.at[r->name_at]);
 	r->names.at[r->name_at] = g_strdup(name);
-	if (is_of_other_entry && is_for_sender(r))
-		next_name(r);
-	else if (is_of_other_entry)
+	if (is_of_other_entry && !is_for_sender(r))
 		finish(r, &replaced);
-	else if (f->account != NULL)
+	else if (f->account != NULL && !is_of_other_entry)
 		take_account(r, f, matched_detail(r));
-	else if (f->outcome != TM__OUTCOME__NO_ACCOUNT)
+	else if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
 		finish(r, &no_partition);
-	else if (name_row_is_alias(f->name_row) || server_to_ask(r) == NULL)
+	else if (is_of_other_entry || name_row_is_alias(f->name_row) || server_to_ask(r) == NULL)
 		next_name(r);
 	else
 		ask_about_name(r); /* which creates the account */

@@ -153,7 +153,8 @@ const char *option_attribute_flaw(struct span text)
 	bool is_valid = text.bytes > 0 && g_ascii_isalnum(text.at[0]);
 
 	for (size_t i = 0; is_valid && i < text.bytes; i++)
-		is_valid = g_ascii_isalnum(text.at[i]) || memchr("-.;", text.at[i], 3) != NULL;
+		is_valid = g_ascii_isalnum(text.at[i]) || text.at[i] == '-' || text.at[i] == '.' ||
+			   text.at[i] == ';';
 	return is_valid ? NULL : "is not the name of an LDAP attribute";
 }
 

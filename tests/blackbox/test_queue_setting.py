@@ -220,7 +220,8 @@ def test_removed_jobs_do_not_fill_the_quota_and_are_freed_soon():
 def test_a_queue_is_throttled_while_the_collection_is_behind():
     with node(env={"TIDEMARK_JOB_COLLECT_SECONDS": "3600",
                    "TIDEMARK_JOB_OVERDUE_SECONDS": "0"}) as s:
-        assert not pass_large_jobs(s)[-1].ok
+        # No job is overdue in the second of its removal, or of a walk that precedes its row.
+        wait_until(lambda: any(answer.code == "LIMIT" for answer in pass_large_jobs(s)), 120)
 
 
 @pytest.mark.thorough

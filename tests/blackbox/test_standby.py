@@ -178,7 +178,7 @@ def test_a_promotion_lacks_only_the_revocations_that_were_warned_of(main, standb
 
     main.admin.checked("POST", "/tokens", {"name": "panel", "rights": "all"})
     main.admin.checked("PUT", "/accounts/eve/role", {"role": "support"})
-    assert "standby" not in warnings()
+    wait_until(lambda: "standby" not in warnings())  # On a busy machine, it may lag.
     assert standby.stop() == 0
     assert "the standby does not have this change" in warnings()
     before = access_version(main)

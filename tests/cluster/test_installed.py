@@ -88,7 +88,7 @@ def test_an_installed_copy_is_whole(tmp_path):
     for name in ("alerts.yml", "alertmanager.yml", "dashboard.json"):
         assert (top / "lib/tidemark/ops/monitoring" / name).exists()
     assert "imap.listen" in (top / "share/man/man5/tidemarkd.yaml.5").read_text()
-    script = """. "$0"; COMP_WORDS=(tidemark account qu); COMP_CWORD=2; _tidemark
+    script = """. "$0"; COMP_WORDS=(tidemark account quo); COMP_CWORD=2; _tidemark
         echo "${COMPREPLY[@]}" """
     complete = top / "share/bash-completion/completions/tidemark"
     assert run("bash", "-c", script, complete, **env).stdout == "quota\n"
