@@ -137,16 +137,22 @@ def test_a_full_node_gets_substitutes_or_is_named(make_cluster):
     with pytest.raises(OpsError, match="no other disk has space for 8 partitions"):
         cluster.ops("drain", "--node", 2)
 
-    cluster.disks[3].narrow(0)
-    wait_for_plan(cluster, lambda plan: plan["missing"] == 8, "lacking space")
-    text = status_text(cluster)
-    assert "no disk has space for the missing replicas of 8 partitions" in text
-    assert "enlarge the disk of node 3" in text and "start " not in text
-    problems = cluster.admin(1).checked("GET", "/cluster/health")["problems"]
-    assert {"copies_fit", "copied"} & {p["check"] for p in problems} == {"copies_fit"}
+    def keep_full(*nodes):
+        """A full node deletes its outdated copies, after which replicas would fit again."""
+        for node in nodes:
+            cluster.disks[node].narrow(0)
+        return True
 
+    def is_named():
+        text = status_text(cluster)
+        problems = cluster.admin(1).checked("GET", "/cluster/health")["problems"]
+        return ("no disk has space for the missing replicas of 8 partitions" in text
+                and "enlarge the disk of node 3" in text and "start " not in text
+                and {"copies_fit", "copied"} & {p["check"] for p in problems} == {"copies_fit"})
+
+    wait_until(lambda: keep_full(3, 4) and is_named(), MOVE_LIMIT)
     cluster.disks[4].widen()
-    cluster.wait_until(lambda s: replicas(s) == [8, 8, 0, 8], MOVE_LIMIT, "whole")
+    cluster.wait_until(lambda s: keep_full(3) and replicas(s) == [8, 8, 0, 8], MOVE_LIMIT, "whole")
 
 
 @pytest.mark.ci
