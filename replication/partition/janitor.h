@@ -12,7 +12,7 @@
  * Why nothing goes that is in use:
  *   JA1  a body whose chunks an upload may still count on (upload_table.h) is left out; once its
  *        record is committed the table does not know it, so a later Append says CHUNKS_MISSING.
- *        If it goes early, as a job or since much waits, nobody reads it either (gone_rows.h).
+ *        If it goes early, as a job or since much waits, no client reads it (gone_rows.h).
  *   JA2  a client that has done something since the snapshot is left out.
  *   JA3  a deleted mailbox takes no ops, and its id is never used again.
  *   JA4  the cut looks again, on every replica alike: only what is a candidate still when the

@@ -80,7 +80,7 @@ struct auth_attempt {
 	bool is_there;            /* an account is called so */
 	const char *cause;     /* for the operator, where the outcome does not say it; a constant */
 	bool blocked_here;     /* by the account's row, wherever it comes from */
-	char *refusal;         /* why nobody may enter the account from here; NULL: he may */
+	char *refusal;         /* why this client may not log in; NULL: it may */
 	char *detail;          /* for the operator: the check that a token has failed, or NULL */
 	bool is_token_refused; /* the row is read only to record that for the account */
 	const char *scram_cause; /* replaces the cause "password"; NULL: none */

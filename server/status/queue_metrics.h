@@ -12,7 +12,7 @@ struct metrics;
 struct node;
 struct queue_metrics;
 
-/* Never NULL; outlives whoever shows the metrics. */
+/* Never NULL; outlives the code that shows the metrics. */
 struct queue_metrics *queue_metrics_new(struct metrics *m, struct node *n);
 void queue_metrics_free(struct queue_metrics **q); /* accepts NULL, leaves NULL */
 

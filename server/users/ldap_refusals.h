@@ -1,6 +1,6 @@
 /* ldap_refusals.h: remembers the passwords that the directory has refused, and how long it takes to
  * refuse one. A directory locks an account after a few failed binds, and a client repeats an old
- * password every minute, often on several connections at once.
+ * password every minute, often on several connections concurrently.
  *
  * A password is stored as an HMAC under a key that ends with the process. The table is bounded, and
  * a refusal that it forgets early only costs another bind. Thread: any. */

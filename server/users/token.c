@@ -390,7 +390,7 @@ static cjose_jws_t *import_verified(const struct token_keys *k, const char *toke
 	cjose_err err;
 
 	for (size_t i = 0; k != NULL && i < k->count; i++) {
-		/* A check that failed leaves its mark, so each key begins anew. */
+		/* A check that failed leaves its mark, so each key starts again. */
 		cjose_jws_t *jws = cjose_jws_import(token, strlen(token), &err);
 
 		if (jws == NULL || cjose_jws_verify(jws, k->at[i], &err))

@@ -130,7 +130,7 @@ static void on_account_of_candidate(void *data, struct ask *a, const Tm__ReadFra
 	carry_out_order(o, a);
 }
 
-/* An entry that still exists keeps its account, whoever has the name. */
+/* An entry that still exists keeps its account, even if another has the name. */
 static void choose_candidate(struct binding_order *o, const struct entry_list *found)
 {
 	const struct user_entry *e = entry_list_find(found, account_binding(o->row)->entry);
