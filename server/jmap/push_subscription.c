@@ -162,7 +162,6 @@ static void push_get(struct jmap_call *c)
 
 static void set_next_object(struct jmap_call *c);
 
-/* A subscription cannot outlive the access token that has created or renewed it. */
 static struct push_rules rules_of(struct jmap_call *c)
 {
 	int64_t now = clock_real_seconds(), latest = now + PUSH_LIFETIME_SECONDS;
