@@ -194,6 +194,8 @@ def test_the_budgets_of_the_pages(tmp_path):
     ('<failure message=""/><system-out>a\nt.c:7:F:t:one:0: wrong\nb</system-out>',
      "t.c:7:F:t:one:0: wrong"),
     ('<failure message=""/><system-out>cannot\nstart</system-out>', "cannot start"),
+    ('<failure message="too late">wait()\na/test_b.py:7: \n_ _\nlib/c.py:9: Error</failure>',
+     "too late (test_b.py:7, c.py:9)"),
     ('<failure message=""/>', "it printed nothing")])
 def test_a_failure_has_its_reason(tmp_path, result, reason):
     (tmp_path / "r.xml").write_text(

@@ -7,6 +7,7 @@ from runner.tally import COMPLAINT, Tally
 CHECKS = re.compile(r"\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)")
 SKIPS = re.compile(r"^skipped: (\w+): (.*)", re.M)  # from tests/unit/skip.h
 ADDED = re.compile(r"^added: (\w+)$", re.M)  # likewise
+FRAMES = re.compile(r"^\S*?(\w+\.py:\d+): ", re.M)  # in pytest's traceback
 REASON_MAX_CHARACTERS = 400
 
 
@@ -28,12 +29,16 @@ def why_skipped(mark: tree.Element) -> str:
 
 
 def why_failed(case: tree.Element) -> str:
-    """pytest gives a message. For CTest, the output has a complaint, or else ends with one."""
-    message = " ".join(mark.get("message", "") for mark in case if mark.tag in ("failure", "error"))
+    """pytest gives a message and a traceback. For CTest, the output has a complaint, or else ends
+    with one."""
+    marks = [mark for mark in case if mark.tag in ("failure", "error")]
+    message = " ".join(mark.get("message", "") for mark in marks)
+    frames = ", ".join(FRAMES.findall("\n".join(mark.text or "" for mark in marks))[:3])
     output = case.findtext("system-out") or ""
     complaint = next(filter(COMPLAINT.search, output.splitlines()), "")
     text = complaint or message.strip() or output[-REASON_MAX_CHARACTERS:]
-    return " ".join(text.split())[:REASON_MAX_CHARACTERS] or "it printed nothing"
+    reason = " ".join(text.split())[:REASON_MAX_CHARACTERS] or "it printed nothing"
+    return "%s (%s)" % (reason, frames) if frames else reason
 
 
 def count_case(case: tree.Element, tally: Tally) -> None:

@@ -90,4 +90,4 @@ class Logs:
                 found = LINE.match(line)
                 if CRASH.search(line) or found and not self.is_justified(*found.groups()):
                     bad.append("%s: %s" % (name, line))
-        require(not bad, "no fault justifies %d lines:\n%s", len(bad), "\n".join(bad[:20]))
+        require(not bad, "no fault justifies %d lines: %s", len(bad), "\n".join(bad[:20]))
