@@ -42,7 +42,7 @@ static const struct option rows[] = {
 	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "How long the account history is kept (tidemark trace). The history records which "
 		 "messages arrived or were copied, moved, flagged, deleted, discarded or rejected, "
-		 "and by whom. If an account's history exceeds 5 MB, its oldest events are removed "
+		 "and by whom. An account keeps at most 6 MB of events, and loses the oldest "
 		 "early. 0 turns the history off and removes existing events within an hour." },
 	{ "history.subjects", OPTION_BOOL, AT(history.subjects), .preset = "true",
 	  .reloadable = true, .equal = EQUAL_VALUE,
