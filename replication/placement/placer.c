@@ -160,8 +160,10 @@ static void on_node(struct placer *p, const struct coordinator_row *row, bool wr
 		p->stale = true;
 	if (strcmp(n->row.boot, row->node.boot) != 0) {
 		n->anew = true;
-		n->boot_ms = n->next_report_ms = 0;
+		n->boot_ms = n->next_report_ms = n->first_revision = 0;
 	}
+	if (n->first_revision == 0 || row->revision < n->first_revision)
+		n->first_revision = row->revision;
 	n->row = row->node;
 	n->revision = row->revision;
 }

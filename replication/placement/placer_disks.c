@@ -109,14 +109,15 @@ static uint64_t disk_for_row(const struct placer *p, const struct known_node *n)
 	return (now > old ? now - old : old - now) > old / DISK_CHANGE_PART ? now : old;
 }
 
-/* The row gives every future placer the same weight, also while the node is down. Only running
- * nodes' rows are written, because D7 compares their revisions. */
+/* The row gives every future placer the same weight, also while the node is down. A node that may be
+ * dead is left out, because a placer that starts later takes the revision for its age (D7). */
 static void record_disk(struct placer *p, struct known_node *n)
 {
 	struct coordinator *c = p->options.coordinator;
 
 	if (n->disk == NULL || n->disk_ms < n->boot_ms || n->away_ms != 0 ||
-	    p->now_ms < n->next_record_ms || disk_for_row(p, n) == n->row.disk_bytes)
+	    p->now_ms < n->next_record_ms || disk_for_row(p, n) == n->row.disk_bytes ||
+	    placer_has_successor(p, n))
 		return;
 	struct coordinator_row row = { .kind = COORDINATOR_ROW_NODE,
 				       .revision = n->revision,

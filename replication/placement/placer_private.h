@@ -14,6 +14,7 @@ struct known_node {
 	uint64_t boot_ms; /* the first tick with this incarnation; 0: the next one */
 	bool anew;        /* its row names a new incarnation, which was not heard yet */
 	bool gone;
+	uint64_t first_revision;  /* D7: the earliest known one of this incarnation's row */
 	uint64_t next_removal_ms; /* D7: when the removal may be repeated */
 
 	/* placer_disks.c */
@@ -82,6 +83,8 @@ bool placer_awaits_reports(const struct placer *p);
 uint64_t placer_weight_of(const struct node_row *row, const struct disk_report *disk);
 
 /* placer_replace.c */
+/* Returns true if another node has taken this one's address, whether or not it runs yet. */
+bool placer_has_successor(const struct placer *p, const struct known_node *n);
 bool placer_is_replaced(const struct placer *p, const struct known_node *n);
 void placer_remove_replaced(struct placer *p);
 

@@ -10,16 +10,28 @@ static bool is_running(const struct placer *p, const struct known_node *n)
 	return n != NULL && n->away_ms == 0 && placer_is_here(p, n);
 }
 
-/* The order of the rows matters, because a node that has just died still seems to run while its
- * successor starts. */
+/* The order matters, because a node that has just died still seems to run while its successor
+ * starts. Later writes to its row, such as of a weight, must not change that order. */
+static bool is_successor(const struct known_node *n, const struct known_node *of)
+{
+	return n->first_revision > of->first_revision && n->row.state != NODE_REMOVED &&
+	       strcmp(n->row.address, of->row.address) == 0;
+}
+
+bool placer_has_successor(const struct placer *p, const struct known_node *n)
+{
+	for (unsigned i = 0; p->options.replaces_by_address && i < p->node_count; i++)
+		if (is_successor(&p->nodes[i], n))
+			return true;
+	return false;
+}
+
 bool placer_is_replaced(const struct placer *p, const struct known_node *n)
 {
 	if (!p->options.replaces_by_address || n->away_ms == 0 || n->row.state == NODE_REMOVED)
 		return false;
 	for (unsigned i = 0; i < p->node_count; i++)
-		if (p->nodes[i].revision > n->revision &&
-		    strcmp(p->nodes[i].row.address, n->row.address) == 0 &&
-		    is_running(p, &p->nodes[i]))
+		if (is_successor(&p->nodes[i], n) && is_running(p, &p->nodes[i]))
 			return true;
 	return false;
 }

@@ -665,6 +665,33 @@ START_TEST(a_replaced_node_is_removed_only_after_all_copies_are_complete)
 }
 END_TEST
 
+/* The placer records the size of a disk in the row, and the operator a weight. */
+START_TEST(a_later_write_to_its_row_does_not_let_a_dead_node_replace_its_successor)
+{
+	struct town *t = town_new(3);
+
+	town_event(t, COORDINATOR_PLACER_WON, 0);
+	t->rows[4] = (struct node_row){ .id = { 4 }, .address = "host3" };
+	t->revisions[4] = t->revisions[3];
+	town_row(t, 4);
+	t->revisions[3] = t->revisions[4];
+	town_row(t, 3);
+	pass(t, 5);
+	ck_assert_int_eq(t->rows[4].state, NODE_MEMBER);
+
+	die(t, 3);
+	t->rows[4].boot[0] = 'b';
+	t->revisions[4] = t->revisions[3];
+	town_row(t, 4);
+	t->revisions[3] = t->revisions[4];
+	town_row(t, 3);
+	for (unsigned i = 0; i < 1000 && t->rows[3].state != NODE_REMOVED; i++)
+		pass(t, 1);
+	ck_assert_int_eq(t->rows[3].state, NODE_REMOVED);
+	town_free(t);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("placer");
@@ -684,6 +711,7 @@ int main(void)
 	tcase_add_test(c, the_last_member_of_a_partition_is_not_removed);
 	tcase_add_test(c, a_protocol_that_every_node_speaks);
 	tcase_add_test(c, a_replaced_node_is_removed_only_after_all_copies_are_complete);
+	tcase_add_test(c, a_later_write_to_its_row_does_not_let_a_dead_node_replace_its_successor);
 	tcase_add_test(c, a_silent_coordinator);
 	suite_add_tcase(s, c);
 	SRunner *run = srunner_create(s);
