@@ -12,13 +12,15 @@ KILLS = FAMILIES["kill"] + ["kill-all", "restart-all", "pause-etcd"]  # which al
 NODE_ABSENT = KILLS + FAMILIES["pause"] + FAMILIES["network"] + ["upgrade-node"] + FAMILIES["slow"]
 ETCD_ABSENT = FAMILIES["etcd"] + FAMILIES["network"] + ["kill-machine", "pause", "starve"]
 STORE = FAMILIES["store"] + ["pause", "pause-standby", "starve"]  # A pause outlasts requests.
+BAD_LINK = "the link to a peer is bad"
 
 # The beginning of a message, and the faults that justify it.
 JUSTIFIED = {
     "peer unreachable: no heartbeats": NODE_ABSENT + ["add-node"],  # joined, but not started
     "messages to a peer do not arrive": FAMILIES["network"],
     "a cluster port of a peer is unreachable": ["lossy", "drop-large"],  # Heartbeats arrive.
-    "the link to a peer is bad": ["cut-peer", "flap-peer", "drop-large", "lossy"],
+    # Several cuts of one node in a row are a flapping link.
+    BAD_LINK: [name for name in FAMILIES["network"] if name != "cut-etcd"],
     "this node is slow": FAMILIES["slow"],
     "snapshot transfer incomplete": NODE_ABSENT,
     "replica is outdated, and must rejoin": NODE_ABSENT,
@@ -42,6 +44,7 @@ JUSTIFIED = {
 UNTIL_FINALIZED = ("dropped messages between nodes", "cannot read a cold body",
                    "a rollback of the main site may go unnoticed")
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
+VERDICT_SECONDS = 30  # A node that restarts in this time learns of a bad link from its other end.
 # Under a sanitizer, a node's first TLS handshakes with etcd take about 0.1 s of CPU time. While the
 # node recovers its partitions on a busy machine, they can exceed their limit of 1 s repeatedly.
 # The log does not tell a handshake from a request, so any timeout passes until the node is ready.
@@ -66,7 +69,8 @@ class Logs:
     def is_justified(self, timestamp, message):
         at = datetime.datetime.fromisoformat(timestamp + "+00:00").timestamp()
         at += time.monotonic() - time.time()
-        recent = self.faults.between(at - AFTERMATH_SECONDS, at)
+        seconds = AFTERMATH_SECONDS + VERDICT_SECONDS * message.startswith(BAD_LINK)
+        recent = self.faults.between(at - seconds, at)
         if self.site.release and "finalize" not in self.faults.between(0, at) and \
                 message.startswith(UNTIL_FINALIZED):
             return True
