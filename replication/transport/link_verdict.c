@@ -241,8 +241,9 @@ void link_survey_add(struct link_survey *s, node_id peer, struct link_verdict *v
 	if (!is_report_current(v, s->now_ms))
 		return;
 	s->highest = MAX(s->highest, v->reported.penalty);
+	/* A bad link also counts against the peer, even while the peer cannot report it. */
 	if (v->reported.is_settled)
-		s->lowest = MIN(s->lowest, v->reported.penalty);
+		s->lowest = MIN(s->lowest, link_survey_penalty_of(s, v));
 }
 
 struct link_report link_survey_report(const struct link_survey *s, const struct link_verdict *v)

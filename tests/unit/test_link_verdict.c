@@ -265,6 +265,25 @@ START_TEST(a_node_is_an_outcast_only_while_a_peer_is_better)
 }
 END_TEST
 
+/* Both ends reach their verdict during the same outage, in which neither can report it. */
+START_TEST(a_flapping_link_between_two_nodes_makes_no_outcast)
+{
+	struct link_survey survey = { 0 };
+	struct link_verdict peer = { .reported.is_settled = true };
+
+	for (uint64_t now_ms = MINUTE; now_ms < 3 * MINUTE; now_ms += TICK) {
+		link_survey_begin(&survey, now_ms, false, false);
+		link_survey_add(&survey, (node_id){ 2 }, &peer, false);
+		ck_assert(!link_survey_is_outcast(&survey));
+		if (now_ms >= 2 * MINUTE && now_ms % (10 * SECOND) < 7 * SECOND)
+			continue;
+		link_verdict_on_answer(&peer, now_ms, now_ms);
+		peer.reported = link_survey_report(&survey, &peer);
+	}
+	ck_assert_uint_eq(survey.recent_faults, 1);
+}
+END_TEST
+
 START_TEST(dead_nodes_do_not_crowd_out_a_suspect)
 {
 	enum { PEERS = 3 * LINK_SUSPECTS_MAX, SUSPECT = 2 * LINK_SUSPECTS_MAX };
@@ -349,6 +368,7 @@ int main(void)
 	tcase_add_test(all, a_link_counts_against_both_ends_but_a_report_is_not_echoed);
 	tcase_add_loop_test(all, an_unsettled_node_has_the_highest_penalty, 0, 2);
 	tcase_add_test(all, a_node_is_an_outcast_only_while_a_peer_is_better);
+	tcase_add_test(all, a_flapping_link_between_two_nodes_makes_no_outcast);
 	tcase_add_test(all, dead_nodes_do_not_crowd_out_a_suspect);
 	tcase_add_loop_test(all, a_report_survives_the_wire_and_a_bad_one_is_refused, 0, 2);
 	tcase_add_test(all, an_answer_carries_both_a_report_and_the_time);
