@@ -109,8 +109,8 @@ static uint64_t disk_for_row(const struct placer *p, const struct known_node *n)
 	return (now > old ? now - old : old - now) > old / DISK_CHANGE_PART ? now : old;
 }
 
-/* The row gives every future placer the same weight, also while the node is down. A node that may be
- * dead is left out, because a placer that starts later takes the revision for its age (D7). */
+/* The row gives every future placer the same weight, also while the node is down. A node that may
+ * be dead is left out, because a placer that starts later takes the revision for its age (D7). */
 static void record_disk(struct placer *p, struct known_node *n)
 {
 	struct coordinator *c = p->options.coordinator;
