@@ -290,6 +290,7 @@ static void publish(struct mailbox_pages **pages, struct mailbox_pages **work)
 	pages_drop(pages);
 	*pages = *work;
 	*work = NULL;
+	pages_tidy(pages); /* The budget's sweep skips a mailbox that always has work. */
 }
 
 void mailbox_publish_work(struct mailbox *m)

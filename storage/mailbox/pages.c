@@ -7,7 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
-enum { TIDY_SETS_MIN = 1024 };
+/* A set takes ten times the memory of a message, and a walk must be rare. */
+enum { TIDY_SETS_MIN = 1024, TIDY_MESSAGES_PER_SET = 16 };
 
 static_assert(sizeof(struct page_entry) == 20, "20 bytes a message");
 static_assert(PAGE_ENTRIES * DIR_ENTRIES <= UINT16_MAX, "a directory's count fits its summary");
@@ -114,6 +115,7 @@ struct mailbox_pages *pages_writable(struct mailbox_pages **pp)
 	copy->counters = p->counters;
 	copy->keywords = keywords_ref(p->keywords);
 	copy->sets = flag_sets_ref(p->sets);
+	copy->sets_kept = p->sets_kept;
 	copy->notes = notes_share(&p->notes);
 	copy->dir_count = copy->dir_capacity = p->dir_count;
 	copy->page_count = p->page_count;
@@ -425,7 +427,12 @@ void pages_tidy(struct mailbox_pages **pp)
 	struct flag_sets *to;
 	uint32_t *numbers;
 
-	if (count < TIDY_SETS_MIN || count / 4 < pages_exists(*pp))
+	if (count < TIDY_SETS_MIN)
+		return;
+	uint32_t exists = pages_exists(*pp);
+	uint64_t in_use = (*pp)->sets_kept < exists ? (*pp)->sets_kept : exists;
+
+	if (count < TIDY_SETS_MIN + 2 * in_use + exists / TIDY_MESSAGES_PER_SET)
 		return;
 	p = pages_writable(pp);
 	to = flag_sets_new();
@@ -439,6 +446,7 @@ void pages_tidy(struct mailbox_pages **pp)
 	free(numbers);
 	flag_sets_unref(&p->sets);
 	p->sets = to;
+	p->sets_kept = flag_sets_numbers(to);
 }
 
 /* ---- checking ---- */

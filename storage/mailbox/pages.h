@@ -107,6 +107,7 @@ struct mailbox_pages {
 	uint32_t dir_count;
 	uint32_t dir_capacity;
 	uint32_t page_count;
+	uint32_t sets_kept; /* by the last pages_tidy() that had work to do */
 
 	struct notes notes; /* annotations; to be changed after pages_writable(), as all */
 };
@@ -153,9 +154,8 @@ int pages_drop_keywords(struct mailbox_pages *p, const uint32_t *slots, size_t c
 /* The number of a set of flags, for append and set_flags. ERR_CORRUPT if a keyword has no name, the
  * slots do not ascend, or a system bit is unknown. */
 int pages_intern(struct mailbox_pages *p, struct flag_set set, uint32_t *ret);
-/* If there are far more sets of flags than messages: number them anew, in a copy if *p is pinned.
- * Costs a walk then, else nothing: call it now and then. Numbers from before are invalid afterwards
- * (pins keep theirs). */
+/* Forgets the unused sets of flags if there may be many, in a copy if *p is pinned. That costs a
+ * walk, and otherwise almost nothing. Earlier numbers become invalid, except in pins. */
 void pages_tidy(struct mailbox_pages **p);
 
 /* ---- looking ---- */

@@ -4,6 +4,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/change/account.h"
 #include "storage/mailbox/pages.h"
 
 #include <check.h>
@@ -602,6 +603,70 @@ START_TEST(tidy_forgets_unused_sets)
 }
 END_TEST
 
+/* Gives a job the n-th of 65,536 sets of flags, as a claim with its deadline does. */
+static void claim(struct mailbox_pages **work, uint32_t uid, uint32_t n)
+{
+	struct mailbox_pages *p = pages_writable(work);
+	uint16_t slots[16];
+	struct flag_set s = { 0, 0, slots };
+	uint32_t set = 0;
+
+	for (uint16_t i = 0; i < 16; i++)
+		if (n & (1u << i))
+			slots[s.count++] = i;
+	ck_assert_int_eq(pages_intern(p, s, &set), OK);
+	ck_assert_int_eq(pages_set_flags(p, uid, set, 20), OK);
+}
+
+static struct mailbox_pages *make_backlog(uint32_t jobs)
+{
+	struct mailbox_pages *p = make(jobs);
+
+	for (uint32_t i = 0; i < 16; i++) {
+		char name[8];
+
+		snprintf(name, sizeof(name), "k%u", i);
+		ck_assert_int_eq(pages_set_keyword(p, i, span_str(name)), OK);
+	}
+	return p;
+}
+
+/* The periodic sweep never finds this mailbox without a batch in flight. */
+START_TEST(a_busy_backlog_keeps_few_unused_sets)
+{
+	struct own_state guest = { .pages = make_backlog(20000) };
+	struct mailbox m = { .pages = make_backlog(20000), .own = &guest };
+
+	for (uint32_t n = 1; n < 10000; n++) {
+		mailbox_begin_work(&m);
+		claim(&m.work, 1 + n % 32, n);
+		claim(&guest.work, 1 + n % 32, n);
+		mailbox_publish_work(&m);
+	}
+	ck_assert_uint_lt(flag_sets_numbers(m.pages->sets), 2500);
+	ck_assert_uint_lt(flag_sets_numbers(guest.pages->sets), 2500);
+	pages_drop(&m.pages);
+	pages_drop(&guest.pages);
+}
+END_TEST
+
+START_TEST(sets_in_use_are_rarely_renumbered)
+{
+	struct mailbox_pages *p = make_backlog(20000);
+	unsigned walks = 0;
+
+	for (uint32_t uid = 1; uid <= 20000; uid++) {
+		claim(&p, uid, uid);
+		const struct flag_sets *before = p->sets;
+
+		pages_tidy(&p);
+		walks += p->sets != before;
+	}
+	ck_assert_uint_le(walks, 4);
+	pages_drop(&p);
+}
+END_TEST
+
 /* ---- threads ---- */
 
 struct shared {
@@ -700,6 +765,8 @@ int main(void)
 	tcase_add_test(t, what_contradicts_the_names_is_refused);
 	tcase_add_test(t, a_full_table_gives_slots_that_nobody_carries);
 	tcase_add_test(t, tidy_forgets_unused_sets);
+	tcase_add_test(t, a_busy_backlog_keeps_few_unused_sets);
+	tcase_add_test(t, sets_in_use_are_rarely_renumbered);
 	tcase_add_test(t, pins_are_read_by_other_threads);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
