@@ -430,7 +430,7 @@ static int open_all(struct server *s)
 	s->reach = reach_new(s->node);
 	s->site = main_site_new(s->node, &s->config, s->metrics);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
-	s->queue_metrics = queue_metrics_new(s->metrics, s->node);
+	s->queue_metrics = queue_metrics_new(s->metrics, s->node, s->account_metrics);
 	open_services(s);
 	server_set_limits(&s->config, s->net, s->imap);
 	server_set_quotas(&s->config, s->node, s->lmtp);

@@ -8,6 +8,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
+#include "storage/state/flusher.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -19,11 +20,18 @@ struct account_figures {
 	uint64_t accounts, bytes, messages, full;
 };
 
+struct queue_absence {
+	bool is_known;
+	uint64_t version;       /* of the partition's configuration at that time */
+	uint64_t queue_changes; /* as in struct flusher_figures */
+};
+
 struct account_metrics {
 	struct node *node;
-	pthread_mutex_t lock; /* both below */
+	pthread_mutex_t lock; /* all below */
 	uint64_t taken_ms;    /* 0: never */
 	struct account_figures figures;
+	struct queue_absence *no_queues; /* by partition */
 };
 
 /* ---- counting ---- */
@@ -31,6 +39,7 @@ struct account_metrics {
 struct count {
 	const struct quota_presets *presets; /* NULL: nothing is limited */
 	struct account_figures figures;
+	bool has_queue; /* the current partition */
 };
 
 static bool is_full(uint64_t limit, uint64_t used)
@@ -42,6 +51,7 @@ static int count_account(void *data, const Tm__UsageRow *usage, const struct quo
 {
 	struct count *c = data;
 
+	c->has_queue |= usage->queue != 0;
 	c->figures.accounts++;
 	c->figures.bytes += usage->bytes;
 	c->figures.messages += usage->messages;
@@ -53,14 +63,31 @@ static int count_account(void *data, const Tm__UsageRow *usage, const struct quo
 	return OK;
 }
 
-static int count_led(const struct node *n, const struct cluster_view *v, struct count *c)
+static uint64_t queue_changes(const struct node *n)
 {
+	struct flusher_figures f;
+
+	flusher_figures(n->db->flusher, &f);
+	return f.queue_changes;
+}
+
+static int count_led(struct account_metrics *a, const struct cluster_view *v, struct count *c)
+{
+	const struct node *n = a->node;
+	uint64_t changes = queue_changes(n); /* The snapshot must have them all. */
 	struct store_snapshot *s = NULL;
 	int rc = store_snapshot_open(n->db->store, &s);
 
-	for (unsigned i = 0; rc == OK && i < v->partitions; i++)
-		if (v->at[i].status.config.leader.v == n->db->identity.node)
-			rc = store_usages(s, (partition_id){ (uint16_t)i }, count_account, c);
+	for (unsigned i = 0; rc == OK && i < v->partitions; i++) {
+		const struct configuration *config = &v->at[i].status.config;
+
+		if (config->leader.v != n->db->identity.node)
+			continue;
+		c->has_queue = false;
+		rc = store_usages(s, (partition_id){ (uint16_t)i }, count_account, c);
+		a->no_queues[i] = (struct queue_absence){ rc == OK && !c->has_queue,
+							  config->version, changes };
+	}
 	store_snapshot_close(&s);
 	return rc;
 }
@@ -70,7 +97,7 @@ static void take(struct account_metrics *a)
 {
 	struct cluster_view *v = cluster_view_take(a->node);
 	struct count c = { .presets = node_quotas(a->node) };
-	int rc = v == NULL ? ERR_BUSY : count_led(a->node, v, &c);
+	int rc = v == NULL ? ERR_BUSY : count_led(a, v, &c);
 
 	if (rc == OK)
 		a->figures = c.figures;
@@ -92,6 +119,17 @@ static struct account_figures figures(struct account_metrics *a)
 	struct account_figures f = a->figures;
 	(void)pthread_mutex_unlock(&a->lock);
 	return f;
+}
+
+bool account_metrics_may_have_queues(struct account_metrics *a, const struct cluster_view *v,
+				     unsigned partition)
+{
+	(void)pthread_mutex_lock(&a->lock);
+	const struct queue_absence last = a->no_queues[partition];
+
+	(void)pthread_mutex_unlock(&a->lock);
+	return !last.is_known || last.version != v->at[partition].status.config.version ||
+	       last.queue_changes != queue_changes(a->node);
 }
 
 /* ---- the metrics ---- */
@@ -128,6 +166,7 @@ struct account_metrics *account_metrics_new(struct metrics *m, struct node *n)
 	struct account_metrics *a = mem_zalloc(1, sizeof(*a));
 
 	a->node = n;
+	a->no_queues = mem_zalloc(n->partition_count, sizeof(*a->no_queues));
 	(void)pthread_mutex_init(&a->lock, NULL);
 	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
 		metrics_callback(m, METRIC_GAUGE, gauges[i].name, "", gauges[i].help,
@@ -137,8 +176,10 @@ struct account_metrics *account_metrics_new(struct metrics *m, struct node *n)
 
 void account_metrics_free(struct account_metrics **a)
 {
-	if (*a != NULL)
-		(void)pthread_mutex_destroy(&(*a)->lock);
+	if (*a == NULL)
+		return;
+	(void)pthread_mutex_destroy(&(*a)->lock);
+	free((*a)->no_queues);
 	free(*a);
 	*a = NULL;
 }

@@ -1,6 +1,7 @@
 #include "server/status/queue_metrics.h"
 
 #include "replication/node.h"
+#include "server/status/account_metrics.h"
 #include "server/status/cluster_view.h"
 #include "storage/base/account_row.h"
 #include "storage/base/clock.h"
@@ -27,6 +28,7 @@ struct queue_figures {
 
 struct queue_metrics {
 	struct node *node;
+	struct account_metrics *accounts;
 	pthread_mutex_t lock; /* both below */
 	uint64_t expires_ms;
 	struct queue_figures figures;
@@ -86,8 +88,10 @@ static int scan_partition(struct queue_scan *s)
 }
 
 /* A partition that cannot be read has no series, because old ones would hide a growing queue. */
-static void take_figures(struct node *n, struct queue_figures *f)
+static void take_figures(struct queue_metrics *q)
 {
+	struct node *n = q->node;
+	struct queue_figures *f = &q->figures;
 	struct cluster_view *v = cluster_view_take(n);
 	struct queue_scan s = { .figures = f };
 
@@ -98,10 +102,11 @@ static void take_figures(struct node *n, struct queue_figures *f)
 		return;
 	}
 	for (unsigned i = 0; i < v->partitions; i++) {
+		if (v->at[i].status.config.leader.v != n->db->identity.node ||
+		    !account_metrics_may_have_queues(q->accounts, v, i))
+			continue;
 		s.partition.v = (uint16_t)i;
-		int rc = v->at[i].status.config.leader.v == n->db->identity.node
-				 ? scan_partition(&s)
-				 : OK;
+		int rc = scan_partition(&s);
 
 		if (rc != OK)
 			log_warn("cannot read the queues for the metrics",
@@ -132,7 +137,7 @@ static void collect_queues(void *data, struct metrics *into)
 	uint64_t start_ms = clock_boot_ms();
 
 	if (start_ms >= q->expires_ms) {
-		take_figures(q->node, &q->figures);
+		take_figures(q);
 		uint64_t reuse_ms = (clock_boot_ms() - start_ms) * REUSE_FACTOR;
 
 		q->expires_ms = start_ms + CLAMP(reuse_ms, (uint64_t)REUSE_MIN_MILLISECONDS,
@@ -146,11 +151,13 @@ static void collect_queues(void *data, struct metrics *into)
 	(void)pthread_mutex_unlock(&q->lock);
 }
 
-struct queue_metrics *queue_metrics_new(struct metrics *m, struct node *n)
+struct queue_metrics *queue_metrics_new(struct metrics *m, struct node *n,
+					struct account_metrics *accounts)
 {
 	struct queue_metrics *q = g_new0(struct queue_metrics, 1);
 
 	q->node = n;
+	q->accounts = accounts;
 	arena_init(&q->figures.arena);
 	(void)pthread_mutex_init(&q->lock, NULL);
 	metrics_collector(m, collect_queues, q);

@@ -75,6 +75,9 @@ static void tell_news(struct flusher *fl, const struct cut *c, partition_id p)
 	size_t count;
 	const struct cut_news *news = cut_news(c, &count);
 
+	for (size_t i = 0; i < count; i++)
+		if (news[i].changes_queue)
+			flusher_count(&fl->queue_changes, 1);
 	if (fl->news != NULL && count > 0)
 		fl->news(fl->news_data, p, news, count);
 }
@@ -685,5 +688,6 @@ void flusher_figures(const struct flusher *fl, struct flusher_figures *ret)
 		.cut_ns = flusher_counted(&fl->cut_ns),
 		.full_retries = flusher_counted(&fl->full_retries),
 		.reopened = flusher_counted(&fl->reopened),
+		.queue_changes = flusher_counted(&fl->queue_changes),
 	};
 }

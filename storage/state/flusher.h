@@ -128,7 +128,8 @@ struct flusher_figures {
 	uint64_t unflushed_bytes; /* of log entries that are not persisted in state/ */
 	uint64_t cut_ns;
 	uint64_t full_retries;
-	uint64_t reopened; /* state/, after errors that passed */
+	uint64_t reopened;      /* state/, after errors that passed */
+	uint64_t queue_changes; /* accounts that became queues in state/, or ceased to be ones */
 };
 void flusher_figures(const struct flusher *fl, struct flusher_figures *ret);
 

@@ -116,7 +116,7 @@ struct flusher {
 	_Atomic size_t pending_bytes;
 	_Atomic size_t late_bytes; /* the part of it that the last turn left waiting */
 	_Atomic uint64_t cuts, entries, rows, bytes, forced_flushes, truncations, cut_ns,
-		full_retries, reopened, unflushed_bytes;
+		full_retries, reopened, unflushed_bytes, queue_changes;
 };
 
 static inline void flusher_count(_Atomic uint64_t *c, uint64_t n)

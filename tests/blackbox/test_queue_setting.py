@@ -172,7 +172,8 @@ def test_depth_and_age_are_metrics_and_in_the_overview():
         put(c, "one", "two")
         assert not any(name.startswith("tidemark_queue_jobs") for name in s.admin.metrics())
         assert mark(s) == 204
-        wait_until(lambda: (series(s, "oldest_job_seconds", "INBOX") or 0) >= 2)
+        # The next count of the accounts, which has found no queue, is a minute away.
+        wait_until(lambda: (series(s, "oldest_job_seconds", "INBOX") or 0) >= 2, 40)
         assert series(s, "oldest_job_seconds", "INBOX") <= time.time() - began + 1
         assert [series(s, "jobs", "INBOX"), series(s, "jobs", "Failed")] == [2, 0]
         assert series(s, "oldest_job_seconds", "Failed") == 0
