@@ -60,6 +60,7 @@ class Job:
     def __init__(self, uid: int, flags: bytes, modseq: int, lease: float) -> None:
         self.uid, self.modseq = uid, modseq
         self.keywords = {flag for flag in flags.split() if not flag.startswith(b"\\")}
+        self.holders = {keyword for keyword in self.keywords if keyword.startswith(b"worker-")}
         self.attempts = max(map(int, re.findall(rb"(?<!\S)try-(\d\d?)(?!\S)", flags)), default=0)
         self.due: float = sum(map(float, re.findall(rb"(?<!\S)due-(\de\d)(?!\S)", flags)))
         if not self.due and (self.attempts or b"job-done" in self.keywords):
@@ -276,6 +277,18 @@ class Worker(Session):
         self.renew_at = time.monotonic() + self.lease / 3
         return state | {self.name} | due(time.time() + self.lease)
 
+    def send_claim(self, job: Job, keywords: set[bytes]) -> None:
+        """If the mailbox has no room for the keywords, it frees those of dead workers."""
+        try:
+            self.command(job.store(keywords))
+        except RuntimeError as error:
+            if "[LIMIT]" not in str(error):
+                raise
+            logging.warning("waiting after %s", error)
+            time.sleep(random.uniform(0, MAX_PAUSE))
+            expired = [self.jobs[uid] for uid in self.free_jobs() if self.jobs[uid].holders]
+            self.command(*(old.store(old.keywords - old.holders) for old in expired[:SPREAD]))
+
     def change(self, keywords: set[bytes], *pipelined: bytes) -> bool:
         """Replaces the claimed job's keywords, and returns false if the claim is lost. Only the
         FETCH response tells: OK can lose, and a repeated STORE's MODIFIED can win."""
@@ -314,7 +327,7 @@ class Worker(Session):
     def attempt(self, job: Job, process: Process) -> None:
         """Processes the job, which was just claimed. The claim remains only after a success."""
         attempt = job.attempts + 1
-        if any(keyword.startswith(b"worker-") for keyword in job.keywords):
+        if job.holders:
             self.record(job.attempts, "the lease has expired")
         if attempt <= self.attempts:
             try:
@@ -351,7 +364,7 @@ class Worker(Session):
             if self.claim:  # The last job's completion shares the round trip.
                 self.complete(job.store(keywords))
             else:
-                self.command(job.store(keywords))
+                self.send_claim(job, keywords)
             if (claim := self.jobs.get(job.uid)) and keywords <= claim.keywords:
                 self.claim, self.pause = claim, max(self.pause / 4, 0.002)
                 self.attempt(job, process)

@@ -263,6 +263,15 @@ def test_the_worker_looks_beyond_claimed_jobs_and_then_waits(new_worker, c, fill
     assert processed == jobs
 
 
+def test_the_claims_of_dead_workers_may_hold_every_keyword(new_worker, c) -> None:
+    c.okay("APPEND INBOX" + "".join(" (try-1 due-1e9 worker-%d) {3+}\r\njob" % n
+                                    for n in range(1022)))
+    assert c.cmd("APPEND INBOX (one-more) {3+}\r\njob").code == "LIMIT"
+    worker, processed = new_worker(), []
+    wait_until(lambda: worker.step(processed.append) or len(processed) == 20)
+    assert c.select().one("EXISTS").number == 1002
+
+
 def test_a_backlog_costs_less_than_two_round_trips_per_job(new_worker, c) -> None:
     append_jobs(c, 400)
     worker, processed = new_worker(), []
