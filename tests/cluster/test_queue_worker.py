@@ -1,6 +1,7 @@
 """The example worker of docs/queues.md, while workers and nodes are killed.
 
-Job n has the UID n. The account keeps its deleted mail, so the server shows how each job ended."""
+Job n has the UID n. Unless the account is marked as a queue, it keeps its deleted mail, so the
+server shows how each job ended."""
 import random
 import re
 import signal
@@ -32,12 +33,15 @@ def kind_of(job: int) -> str:
 class Workers:
     """Runs one worker for each of the `kinds`, which are its options and start_worker()'s."""
 
-    def __init__(self, cluster, folder: Path, *kinds: tuple[str, dict]) -> None:
+    def __init__(self, cluster, folder: Path, *kinds: tuple[str, dict], is_marked=False) -> None:
         self.cluster, self.account = cluster, cluster.account()
         self.folder, self.log, self.kinds = folder, folder / "log", kinds
         cluster.admin(1).checked("PUT", "/accounts/%s/keep-deleted" % self.account.name,
                                  {"days": 1})
-        self.jobs = 0
+        if is_marked:
+            cluster.admin(1).checked("PUT", "/accounts/%s/queue" % self.account.name,
+                                     {"queue": True})
+        self.jobs, self.is_marked = 0, is_marked
 
     def __enter__(self) -> "Workers":
         self.running = [self.start(*kind) for kind in self.kinds]
@@ -74,13 +78,17 @@ class Workers:
         """Checks that every job ends exactly once, and returns the failed ones."""
         c = self.cluster.connect(1, self.account)
         self.supervise_until(lambda: c.okay("EXAMINE INBOX").one("EXISTS").number == 0)
-        removed, failed = jobs_in(c, "Deleted mail"), jobs_in(c, "Failed")
-        assert sorted(job for job, _ in removed + failed) == list(range(1, self.jobs + 1))
-        processed, completed = self.count("processed"), self.count("completed")
-        assert all("job-done" in flags and processed[job] for job, flags in removed)
-        assert max(completed.values()) == 1 and set(completed) <= {job for job, _ in removed}
-        assert len(completed) > self.jobs / 2
-        return {job for job, _ in failed}
+        jobs, failed = range(1, self.jobs + 1), [job for job, _ in jobs_in(c, "Failed")]
+        if self.is_marked:
+            assert not c.cmd('EXAMINE "Deleted mail"').ok
+            removed = [job for job in jobs if job not in failed]
+        else:
+            removed = [job for job, flags in jobs_in(c, "Deleted mail") if "job-done" in flags]
+        assert sorted(removed + failed) == list(jobs)
+        completed = self.count("completed")
+        assert set(completed) <= set(removed) <= set(self.count("processed"))
+        assert max(completed.values()) == 1 and len(completed) > self.jobs / 2
+        return set(failed)
 
 
 def jobs_in(c, mailbox: str) -> list[tuple[int, list[str]]]:
@@ -89,19 +97,19 @@ def jobs_in(c, mailbox: str) -> list[tuple[int, list[str]]]:
             for items in c.okay("UID FETCH 1:* (FLAGS BODY.PEEK[])").by_uid().values()]
 
 
-@pytest.mark.parametrize("is_mixed, rounds, batch", [
-    (False, 1, 40), pytest.param(True, 1, 40, marks=pytest.mark.ci),
-    pytest.param(False, 5, 200, marks=pytest.mark.slow),
-    pytest.param(True, 5, 200, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("is_mixed, is_marked, rounds, batch", [
+    (False, True, 1, 40), pytest.param(True, False, 1, 40, marks=pytest.mark.ci),
+    pytest.param(False, False, 5, 200, marks=pytest.mark.slow),
+    pytest.param(True, True, 5, 200, marks=pytest.mark.slow)])
 def test_every_job_ends_once_while_workers_and_nodes_are_killed(cluster, tmp_path, seed, is_mixed,
-                                                                rounds, batch) -> None:
+                                                                is_marked, rounds, batch) -> None:
     """Mixed workers include the released one, and clocks that differ by more than a lease."""
     rng, options = random.Random(seed), "--attempts=5 --delay=0.01"
     kinds = [(options, {}), (options, {}), (options + " --drain", {})]
     if is_mixed:
         kinds[1:] = [(options, dict(ahead=5)), (options + " --drain", dict(ahead=-5)),
                      ("", dict(program=released_worker(tmp_path)))]
-    with Workers(cluster, tmp_path, *kinds) as workers:
+    with Workers(cluster, tmp_path, *kinds, is_marked=is_marked) as workers:
         for at in range(0, rounds * batch, batch):
             workers.add(range(at + 1, at + batch + 1))
             owner = cluster.admin(1).checked("GET", "/cluster/owner/" + workers.account.name)
