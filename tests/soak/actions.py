@@ -115,6 +115,10 @@ class Operator(threading.Thread):
         self.ask("POST", "/accounts", {"name": user.name, "password": PASSWORD, "keep_deleted": 1},
                  done=[409])
 
+    def create_queue(self, queue):
+        self.create(queue)
+        self.ask("PUT", "/accounts/%s/queue" % queue.name, {"queue": True})
+
     def share(self, user):
         self.in_session(user, lambda c: c.okay("SETACL %s %s %s" % (
             SHARED, quote(user.guest.name), RIGHTS)))

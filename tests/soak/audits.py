@@ -21,12 +21,12 @@ from model import FLAGS, FOLDERS, SHARED, TOPICS, Place, Sighting, script, token
 from sites import PARTITIONS
 from tally import Wrong, require
 
-AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing", "domains",
-          "push", "importing", "backup", "standby", "rescue", "scrub", "store", "retention",
-          "options")
+AUDITS = ("status", "jobs", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing",
+          "domains", "push", "importing", "backup", "standby", "rescue", "scrub", "store",
+          "retention", "options")
 # These count the evidence that a background job has done something.
 JOBS = {"job index": "tidemark_search_index_messages", "job scrub": "tidemark_scrub_read_bytes",
-        "job packing": "tidemark_cold_bytes"}
+        "job packing": "tidemark_cold_bytes", "job queue": "tidemark_queue_freed_jobs_total"}
 KINDS = ["audit " + name for name in AUDITS] + list(JOBS) + ["job push", "job rescue"]
 LIMIT = 180  # seconds for anything that the site does by itself
 EXPIRED = "expired"  # the subject of a message that retention must delete
@@ -65,7 +65,7 @@ class Audits:
     def __init__(self, soak):
         self.site, self.model, self.tally = soak.site, soak.model, soak.tally
         self.operator, self.rng, self.users = soak.operator, soak.rng, soak.model.users
-        self.postponed, self.devices = soak.postponed, {}
+        self.postponed, self.queue, self.devices = soak.postponed, soak.queue, {}
         self.expiring = None  # the user whose Trash has an old message
         self.promoted = None  # the data directory of the standby's latest copy
 
@@ -141,6 +141,11 @@ class Audits:
         self.site.command(self.node(), "cold", "check")
 
     # ---- the protocols
+
+    def jobs(self):
+        """Removes some first, so that a node which no fault has restarted frees them."""
+        self.queue.work(self.node())
+        self.queue.check(self.node())
 
     def imap(self):
         self.model.settle(self.model.compare(self.of_all_users(read_folders)))
@@ -276,6 +281,7 @@ class Audits:
         self.model.compare(self.of_all_users(read_folders, server))
         for user in self.users:
             check_rights(server, user)
+        self.queue.check(server)
         if server.stop() != 0:
             raise Wrong(server.log_tail())
 

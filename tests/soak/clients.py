@@ -25,7 +25,7 @@ ADDING = {"imap-append": 6, "lmtp-deliver": 3, "lmtp-retry": 3, "lmtp-filtered":
 REMOVING = {"imap-expunge": 4, "jmap-destroy": 2, "pop3-delete": 2}
 OTHERS = {"imap-fetch": 4, "imap-store": 3, "imap-move": 2, "imap-move-to-shared": 2,
           "imap-recover": 1, "jmap-download": 2, "jmap-update": 2, "pop3-retrieve": 1,
-          "managesieve-put": 2, "mta-requests": 1}
+          "managesieve-put": 2, "mta-requests": 1, "imap-queue": 2}
 REQUESTS = ADDING | REMOVING | OTHERS
 KINDS = ["client " + name for name in REQUESTS] + ["size " + name for name in SIZES]
 MESSAGES = 24  # that an account has on average
@@ -48,7 +48,7 @@ class Client(threading.Thread):
         self.site, self.model, self.faults = soak.site, soak.model, soak.faults
         self.tally, self.is_working, self.user = soak.tally, soak.is_working, user
         self.rng = random.Random("%d %r" % (soak.seed, user))
-        self.postponed = soak.postponed
+        self.postponed, self.queue = soak.postponed, soak.queue
         self.untried = self.rng.sample(list(REQUESTS), len(REQUESTS))
         self.node = self.imap_session = self.jmap_session = None
         self.connected, self.is_uploading = 0.0, False
@@ -238,6 +238,10 @@ class Client(threading.Thread):
         self.lmtp_deliver()
         c.idle_until(lambda _: c.mirror.exists > exists, c.timeout)
         c.idle_done(tag)
+
+    def imap_queue(self):
+        self.is_uploading = True
+        self.queue.work(self.node)
 
     # ---- LMTP
 

@@ -19,6 +19,7 @@ from faults import FAMILIES, SoakFaults, schedule
 from lib import checker, history, replicas
 from logs import Logs
 from model import Model
+from queues import Queue
 from sites import LAYOUTS, UPLOAD_SECONDS, Site
 from tally import Tally
 
@@ -34,7 +35,7 @@ CHECKER_PAUSE = 0.4  # seconds between two requests of each of its clients
 class Soak:
     def __init__(self, options, site, tally):
         self.options, self.seed, self.site, self.tally = options, options.seed, site, tally
-        self.rng, self.model = random.Random(options.seed), Model(USERS)
+        self.rng, self.model, self.queue = random.Random(options.seed), Model(USERS), Queue()
         self.is_working = threading.Event()  # The clients and the operator wait in a pause.
         self.is_long = is_long = options.seconds >= LONG_SECONDS
         self.faults = SoakFaults(site, random.Random("%d faults" % self.seed), tally.say,
@@ -79,6 +80,7 @@ class Soak:
             self.end = time.monotonic() + self.options.seconds
         if self.tally.must_stop():
             return
+        self.operator.create_queue(self.queue)
         self.audits.push()
         self.operator.start_erasure()
         least, most = ROUND_SECONDS

@@ -25,7 +25,8 @@ KINDS = ["upgrade " + name for name in STEPS] + [
 EARLY_AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing",
                 "domains", "scrub")
 # This work needs the new release, or would add its backups to those of the old one.
-LATE_KINDS = {"client lmtp-retry", "action delete-and-restore", "action restore-domain",
+LATE_KINDS = {"client lmtp-retry", "client imap-queue", "action delete-and-restore",
+              "action restore-domain",
               *("audit " + name for name in AUDITS if name not in EARLY_AUDITS)}
 ARCHIVED_MESSAGES, ARCHIVED_BYTES = 4, 300_000
 
