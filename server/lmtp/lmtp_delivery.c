@@ -32,6 +32,11 @@ enum recipient_state {
 	RECIPIENT_KNOWN, /* `outcome` is */
 };
 
+/* Another RCPT command that has led to the same account. */
+struct further_address {
+	char *address, *folder; /* as for lmtp_receipt_compute() */
+};
+
 struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
@@ -48,12 +53,15 @@ struct lmtp_recipient {
 	struct memory_charge script_charge;
 	char *reason; /* of the scripts, to reject it; NULL: they don't */
 	struct lmtp_report report;
+	struct further_address *further; /* those whose receipts are still to be recorded */
+	size_t further_count;
 
 	/* Once it belongs to a delivery. */
 	struct lmtp_delivery *delivery;
 	struct part *part;
 	enum recipient_state state;
 	Tm__Outcome outcome;
+	uint64_t command_ms;        /* front_command() when it was SENT */
 	struct front_client client; /* while SENT */
 	struct op_call call;
 	Tm__Append append;
@@ -171,9 +179,31 @@ void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_r
 	forwarding_parse(read->forwarding, &r->own.forwarding);
 }
 
+void lmtp_recipient_merge(struct lmtp_recipient *r, struct lmtp_recipient *other)
+{
+	assert(strcmp(r->account, other->account) == 0);
+	if (r->further_count < LMTP_FURTHER_ADDRESSES_MAX) {
+		r->further = mem_resize(r->further, r->further_count + 1, sizeof(*r->further));
+		r->further[r->further_count++] =
+			(struct further_address){ must_strdup(span_str(other->report.address)),
+						  g_steal_pointer(&other->folder) };
+	}
+	lmtp_recipient_free(other);
+}
+
+static void drop_last_address(struct lmtp_recipient *r)
+{
+	r->further_count--;
+	free(r->further[r->further_count].address);
+	free(r->further[r->further_count].folder);
+}
+
 void lmtp_recipient_free(struct lmtp_recipient *r)
 {
 	assert(r->magic == RECIPIENT_MAGIC && r->state != RECIPIENT_SENT);
+	while (r->further_count > 0)
+		drop_last_address(r);
+	free(r->further);
 	free(r->address);
 	free(r->original);
 	free(r->account);
@@ -333,9 +363,8 @@ static void on_found_in_full_account(void *data, Tm__Outcome outcome)
 
 static void find_in_full_account(struct lmtp_delivery *d, struct lmtp_recipient *r)
 {
-	lmtp_receipt_find(&(struct lmtp_receipt_query){ d->front, d->origin, &r->report,
-							front_command(d->front),
-							on_found_in_full_account, r });
+	lmtp_receipt_find(&(struct lmtp_receipt_query){
+		d->front, d->origin, &r->report, r->command_ms, on_found_in_full_account, r });
 }
 
 static void send_ready_ones(struct lmtp_delivery *d)
@@ -345,6 +374,7 @@ static void send_ready_ones(struct lmtp_delivery *d)
 		if (r->state != RECIPIENT_READY)
 			continue;
 		r->state = RECIPIENT_SENT;
+		r->command_ms = front_command(d->front);
 		d->in_flight++;
 		if (r->part == NULL)
 			find_in_full_account(d, r);
@@ -427,6 +457,31 @@ static void go_on(struct lmtp_delivery *d)
 	}
 }
 
+/* Ends the state SENT, but records the further receipts of a complete delivery first. If that
+ * fails, all the account's addresses are deferred, so that their retry begins with the first. */
+static void finish_recipient(void *data, Tm__Outcome outcome)
+{
+	struct lmtp_recipient *r = data;
+	struct lmtp_delivery *d = r->delivery;
+
+	assert(r->magic == RECIPIENT_MAGIC && r->state == RECIPIENT_SENT);
+	if (outcome == TM__OUTCOME__DONE && r->reason == NULL && r->report.has_receipt &&
+	    r->further_count > 0) {
+		const struct further_address *last = &r->further[r->further_count - 1];
+		const Tm__Receipt receipt = lmtp_receipt_compute(d->origin->digest, r->account,
+								 last->address, last->folder);
+
+		drop_last_address(r);
+		lmtp_receipt_add(&(struct lmtp_receipt_query){ d->front, d->origin, &r->report,
+							       r->command_ms, finish_recipient, r },
+				 &receipt);
+		return;
+	}
+	d->in_flight--;
+	know(r, outcome);
+	go_on(d);
+}
+
 static struct lmtp_recipient *recipient_of_client(struct front_client *k)
 {
 	struct lmtp_recipient *r =
@@ -443,12 +498,11 @@ static void on_appended(struct front_client *k, struct op_call *c, const Tm__OpR
 
 	front_client_done(&r->client);
 	if (r->state == RECIPIENT_SENT) {
-		r->delivery->in_flight--;
-		know(r, result->outcome);
-	} else {
-		assert(r->delivery->late > 0);
-		r->delivery->late--;
+		finish_recipient(r, result->outcome);
+		return;
 	}
+	assert(r->delivery->late > 0);
+	r->delivery->late--;
 	go_on(r->delivery);
 }
 
@@ -471,9 +525,7 @@ static void on_filtered(void *data, Tm__Outcome outcome, const char *reason)
 
 	assert(r->magic == RECIPIENT_MAGIC && r->state == RECIPIENT_SENT);
 	r->reason = reason == NULL ? NULL : must_strdup(span_str(reason));
-	r->delivery->in_flight--;
-	know(r, outcome);
-	go_on(r->delivery);
+	finish_recipient(r, outcome);
 }
 
 /* ---- uploading ---- */
@@ -707,7 +759,9 @@ static void compute_receipts(struct lmtp_delivery *d)
 	for (size_t i = 0; i < d->count; i++) {
 		struct lmtp_recipient *r = d->recipients[i];
 
-		lmtp_receipt_compute(d->origin->digest, r->folder, &r->report);
+		r->report.receipt = lmtp_receipt_compute(d->origin->digest, r->account,
+							 r->report.address, r->folder);
+		r->report.has_receipt = true;
 		if (r->part == NULL)
 			r->state = RECIPIENT_READY;
 	}

@@ -37,6 +37,8 @@ bool lmtp_recipient_is_bound(const struct lmtp_recipient *r);
 /* Copies the script that filters the recipient's messages, and takes over its charge. */
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
 				struct memory_charge charge);
+/* Frees `other`, a later recipient with the same account, whose retry `r` will recognize. */
+void lmtp_recipient_merge(struct lmtp_recipient *r, struct lmtp_recipient *other);
 void lmtp_recipient_free(struct lmtp_recipient *r);
 const char *lmtp_recipient_address(const struct lmtp_recipient *r);
 /* Returns the address that the sender has used, or NULL if no different one is known. */

@@ -219,9 +219,8 @@ static char *delivery_address(const struct lmtp_session *s, const struct resolve
 	return quoted;
 }
 
-/* A full account is accepted all the same, since clients take a 552 here for too many recipients
- * (RFC 5321 4.5.3.1.10), and refused after the message. */
-static void add_recipient(struct lmtp_session *s, const struct resolved_account *a, bool is_alias)
+static struct lmtp_recipient *new_recipient(const struct lmtp_session *s,
+					    const struct resolved_account *a, bool is_alias)
 {
 	const struct rcpt_lookup *l = &s->lookup;
 	unsigned style = account_names(s->dialog.client.front, a->row->names);
@@ -231,12 +230,20 @@ static void add_recipient(struct lmtp_session *s, const struct resolved_account 
 
 	g_free(address);
 	g_free(folder);
-	s->has_short_names = strchr(a->key, '@') == NULL;
 	lmtp_recipient_set_bound(r, l->is_bound);
 	lmtp_recipient_set_names(r, style);
 	lmtp_recipient_set_original(r, buf_span(&l->original));
+	return r;
+}
+
+/* A full account is accepted all the same, since clients take a 552 here for too many recipients
+ * (RFC 5321 4.5.3.1.10), and refused after the message. */
+static void add_recipient(struct lmtp_session *s, const struct resolved_account *a,
+			  struct lmtp_recipient *r)
+{
+	s->has_short_names = strchr(a->key, '@') == NULL;
 	if (a->has_entry && !a->is_full && reads_scripts(s))
-		g_array_append_val(l->with_scripts, s->recipient_count);
+		g_array_append_val(s->lookup.with_scripts, s->recipient_count);
 	if (s->recipient_count == s->recipient_capacity) {
 		size_t capacity = s->recipient_capacity == 0 ? 4 : 2 * s->recipient_capacity;
 		s->recipients =
@@ -253,13 +260,16 @@ static void take_accounts(struct lmtp_session *s, const struct resolution *r)
 	l->reached = g_array_new(FALSE, FALSE, sizeof(size_t));
 	l->with_scripts = g_array_new(FALSE, FALSE, sizeof(size_t));
 	for (size_t i = 0; i < r->account_count; i++) {
+		struct lmtp_recipient *reached = new_recipient(s, &r->accounts[i], r->is_alias);
 		size_t at = 0;
 
 		while (at < s->recipient_count &&
 		       strcmp(lmtp_recipient_account(s->recipients[at]), r->accounts[i].key) != 0)
 			at++;
 		if (at == s->recipient_count)
-			add_recipient(s, &r->accounts[i], r->is_alias);
+			add_recipient(s, &r->accounts[i], reached);
+		else
+			lmtp_recipient_merge(s->recipients[at], reached);
 		g_array_append_val(l->reached, at);
 	}
 	if (s->recipient_count > LMTP_RECIPIENTS_MAX) {

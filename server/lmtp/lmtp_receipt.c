@@ -54,11 +54,10 @@ static Tm__Receipt receipt_of(struct span text)
 	return r;
 }
 
-void lmtp_receipt_compute(const struct lmtp_digest *d, const char *folder,
-			  struct lmtp_report *report)
+Tm__Receipt lmtp_receipt_compute(const struct lmtp_digest *d, const char *account,
+				 const char *address, const char *folder)
 {
-	const char *const names[] = { report->account, report->address,
-				      folder == NULL ? "" : folder };
+	const char *const names[] = { account, address, folder == NULL ? "" : folder };
 	XXH128_canonical_t message;
 	struct buf text = { 0 };
 
@@ -66,9 +65,10 @@ void lmtp_receipt_compute(const struct lmtp_digest *d, const char *folder,
 	buf_put(&text, message.digest, sizeof(message.digest));
 	for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
 		buf_put(&text, names[i], strlen(names[i]) + 1);
-	report->receipt = receipt_of(buf_span(&text));
-	report->has_receipt = true;
+	const Tm__Receipt receipt = receipt_of(buf_span(&text));
+
 	buf_free(&text);
+	return receipt;
 }
 
 Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index, const char *mailbox)
@@ -94,7 +94,16 @@ static void on_receipt_found(void *data, struct ask *a, const Tm__OpResult *r)
 			lmtp_store_is_temporary(r->outcome) ? r->outcome : TM__OUTCOME__GONE);
 }
 
-void lmtp_receipt_find(const struct lmtp_receipt_query *q)
+static void on_receipt_added(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	const struct lmtp_receipt_query *q = data;
+
+	(void)a;
+	q->done(q->data, lmtp_store_is_temporary(r->outcome) ? r->outcome : TM__OUTCOME__DONE);
+}
+
+static void send_receipt(const struct lmtp_receipt_query *q, const Tm__Receipt *receipt,
+			 bool only_look)
 {
 	struct ask *a = ask_new(front_loop(q->front));
 	struct arena *arena = ask_arena(a);
@@ -105,10 +114,21 @@ void lmtp_receipt_find(const struct lmtp_receipt_query *q)
 	*copy = *q;
 	op->account_id = q->report->account_id.v;
 	op->who = arena_copy_message(arena, &q->origin->who->base);
-	op->note_receipt->receipt = arena_copy_message(arena, &q->report->receipt.base);
-	op->note_receipt->only_look = true;
-	op->note_receipt->arrival =
-		lmtp_origin_describe(q->origin, q->front, NULL, q->report, arena);
+	op->note_receipt->receipt = arena_copy_message(arena, &receipt->base);
+	op->note_receipt->only_look = only_look;
+	if (only_look)
+		op->note_receipt->arrival =
+			lmtp_origin_describe(q->origin, q->front, NULL, q->report, arena);
 	ask_for_command(a, q->command_ms);
-	ask_send_op(a, on_receipt_found, copy);
+	ask_send_op(a, only_look ? on_receipt_found : on_receipt_added, copy);
+}
+
+void lmtp_receipt_find(const struct lmtp_receipt_query *q)
+{
+	send_receipt(q, &q->report->receipt, true);
+}
+
+void lmtp_receipt_add(const struct lmtp_receipt_query *q, const Tm__Receipt *receipt)
+{
+	send_receipt(q, receipt, false);
 }

@@ -7,7 +7,12 @@
  *
  * A script may store a message several times. Only the last copy has the receipt of the whole
  * delivery. Each earlier one has its own, so that the retry of an interrupted delivery stores
- * only the missing copies. Private to server/lmtp. Thread: the connection's loop. */
+ * only the missing copies.
+ *
+ * Several RCPT commands may lead to one account, which gets one copy. The MTA may retry any one of
+ * them alone, so the further addresses get their receipts after that copy and before the replies.
+ *
+ * Private to server/lmtp. Thread: the connection's loop. */
 #ifndef SERVER_LMTP_LMTP_RECEIPT_H
 #define SERVER_LMTP_LMTP_RECEIPT_H
 
@@ -19,9 +24,9 @@ struct lmtp_digest *lmtp_digest_new(const struct front *f, struct span ident, st
 void lmtp_digest_free(struct lmtp_digest **d);
 void lmtp_digest_put(struct lmtp_digest *d, struct span bytes);
 
-/* Sets the report's receipt, after the end of the message. `folder` may be NULL. */
-void lmtp_receipt_compute(const struct lmtp_digest *d, const char *folder,
-			  struct lmtp_report *report);
+/* Returns the receipt of a delivery, after the end of the message. `folder` may be NULL. */
+Tm__Receipt lmtp_receipt_compute(const struct lmtp_digest *d, const char *account,
+				 const char *address, const char *folder);
 /* Returns the receipt of a copy that is not the last. The script may change before a retry. */
 Tm__Receipt lmtp_receipt_of_copy(const Tm__Receipt *whole, size_t index, const char *mailbox);
 
@@ -37,5 +42,7 @@ struct lmtp_receipt_query {
 };
 /* Finds out whether the delivery is already complete. If so, the history records the retry. */
 void lmtp_receipt_find(const struct lmtp_receipt_query *q);
+/* Records a further receipt for a complete delivery. The outcome is DONE or a temporary failure. */
+void lmtp_receipt_add(const struct lmtp_receipt_query *q, const Tm__Receipt *receipt);
 
 #endif

@@ -517,9 +517,10 @@ enum {
 	LMTP_LINE_MAX_BYTES = 4096,
 	LMTP_ADDRESS_MAX_BYTES = 1024,
 	LMTP_RECIPIENTS_MAX = 1000,
-	LMTP_APPENDS_MAX = 32,         /* of one message at a time */
-	LMTP_IDLE_MAX_SECONDS = 300,   /* RFC 5321 4.5.3.2.7 */
-	LMTP_CHUNK_STALL_SECONDS = 30, /* a partition that takes nothing: 451 */
+	LMTP_FURTHER_ADDRESSES_MAX = 49, /* with receipts, per account; Postfix sends 50 RCPTs */
+	LMTP_APPENDS_MAX = 32,           /* of one message at a time */
+	LMTP_IDLE_MAX_SECONDS = 300,     /* RFC 5321 4.5.3.2.7 */
+	LMTP_CHUNK_STALL_SECONDS = 30,   /* a partition that takes nothing: 451 */
 };
 static_assert(ACCOUNT_NAMES_MAX_BYTES < PEER_FRAME_MAX_BYTES, "a LIST fits one answer");
 static_assert(ETCD_PAGE_MAX_ROWS * (2 * COORDINATOR_VALUE_MAX_BYTES + 512) < ETCD_ANSWER_MAX_BYTES,

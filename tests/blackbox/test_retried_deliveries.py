@@ -12,6 +12,7 @@ from lib.bitflips import assert_consistent
 from lib.guard_site import HAS_SIEVE
 from lib.lmtpc import Lmtp, stuff
 from lib.mails import simple_mail
+from lib.mtac import add_alias
 from lib.retries import IDENT, MAIL, attempt, counts
 from lib.server import Server, with_hooks
 from lib.standbys import Link, Site, standby_port
@@ -66,6 +67,27 @@ def test_any_difference_makes_another_delivery(server: Any, account: Any, new_ac
             m.okay("DATA")
             m.okay(stuff(MAIL) + b".")
     assert counts(server.admin, other) == {"INBOX": 4}
+
+
+@pytest.mark.parametrize("script, stored", [
+    (None, {"INBOX": 1}),
+    pytest.param('fileinto :create "A"; keep;', {"A": 1, "INBOX": 1}, marks=needs_sieve)])
+def test_a_retry_of_any_address_of_an_account_is_recognized(site: Any, script: str | None,
+                                                            stored: dict[str, int]) -> None:
+    user, other, port = site.user(), site.user(), site.address("lmtp")[1]
+    if script is not None:
+        user.activate('require "mailbox";' + script)
+    team, unused = "team-" + user.name, "unused-" + user.name
+    add_alias(site.admin, team, user.name, other.name)
+    add_alias(site.admin, unused, user.name)
+    addresses = [user.name, team, user.name.replace("@", "+lists@")]
+    assert attempt(port, addresses) == [250] * 3
+    for address in addresses:
+        assert attempt(port, [address]) == [250]
+        assert counts(site.admin, user.name) == stored, address
+    assert counts(site.admin, other.name) == {"INBOX": 1}
+    assert attempt(port, [unused]) == [250]
+    assert counts(site.admin, user.name)["INBOX"] == 2
 
 
 @pytest.mark.parametrize("announces_size", [False, True])
