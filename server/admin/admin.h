@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct activity;
+struct audit_backlog;
 struct meters;
 struct admin;
 struct admin_api;
@@ -81,7 +82,8 @@ struct admin_options {
 	struct meters *meters;     /* server/dialog/meters.h */
 	const struct sieve *sieve; /* NULL: Sieve is disabled */
 	bool has_relay;
-	struct main_site *site; /* server/standby/main_site.h */
+	struct audit_backlog *audits; /* may be NULL */
+	struct main_site *site;       /* server/standby/main_site.h */
 
 	void *data; /* for the callbacks, which run on the listener's workers */
 	/* NULL: new clients are welcome. Else why not (a constant). */

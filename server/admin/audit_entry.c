@@ -3,6 +3,7 @@
 #include "server/admin/audit.h"
 #include "server/admin/dispatch.h"
 #include "server/directory/domain_find.h"
+#include "server/front/audit_backlog.h"
 #include "storage/base/audit_id.h"
 #include "storage/base/audit_name.h"
 #include "storage/base/clock.h"
@@ -184,6 +185,7 @@ Tm__AuditEntry *audit_entry_take(struct request *r, struct arena *a)
 /* In the arena of its ask. */
 struct audit_write {
 	struct pending *pending; /* NULL: no request waits */
+	struct audit_backlog *backlog;
 	Tm__AuditEntry *entry;
 	bool has_failed;
 };
@@ -212,8 +214,16 @@ static void on_entry_stored(void *data, struct ask *a, const Tm__OpResult *resul
 	if (w->has_failed)
 		log_warn("the audit log may lack an entry", LOG_STR("by", w->entry->by),
 			 LOG_STR("entry", w->entry->text));
+	audit_backlog_remove(w->backlog);
 	if (w->pending != NULL)
 		pending_resume(w->pending, resume_audited, w);
+}
+
+bool audit_entry_is_change(const struct request *r, const char *method)
+{
+	const struct operation *o = request_is_get(method) ? NULL : dispatch_operation(r, method);
+
+	return o != NULL && (o->audit_flags & AUDIT_NEVER) == 0;
 }
 
 static bool needs_entry(const struct request *r, const char *method)
@@ -236,6 +246,8 @@ static void send_entry(struct ask *a, struct pending *p, const struct request *r
 			    TM__OP__WHAT_NOTE_AUDIT);
 
 	w->pending = p;
+	w->backlog = r->options->audits;
+	audit_backlog_add(w->backlog);
 	w->entry = op->note_audit->entry = arena_copy_message(ask_arena(a), &e->base);
 	if (has_account)
 		op->account_id = r->account_id;
@@ -259,4 +271,16 @@ bool audit_entry_store(struct account_routes *a, struct request *r, const char *
 		send_entry(p->ask, p, r, e);
 	arena_free(&arena);
 	return p != NULL;
+}
+
+void audit_entry_store_first(struct account_routes *a, struct request *r, const char *text)
+{
+	struct pending *p = pending_about_all(a, r);
+
+	if (p == NULL)
+		return;
+	Tm__AuditEntry *e = audit_entry_take(r, ask_arena(p->ask));
+
+	e->text = arena_strdup(ask_arena(p->ask), span_str(text));
+	send_entry(p->ask, p, r, e);
 }

@@ -4,6 +4,7 @@
 #include "server/admin/audit_entry.h"
 #include "server/admin/dispatch.h"
 #include "server/admin/gate.h"
+#include "server/front/audit_backlog.h"
 #include "server/http/http.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
@@ -71,7 +72,7 @@ struct exchange {
 	_Atomic bool is_abandoned; /* the connection has closed */
 
 	/* Of the thread that has the request (EX1). */
-	bool is_checked, awaits_body, is_trusted;
+	bool is_checked, awaits_body, is_trusted, is_in_backlog;
 	uint64_t announced_bytes; /* Content-Length */
 	size_t body_max_bytes;
 	struct job job, refining;
@@ -149,6 +150,17 @@ static bool take_slot(struct exchange *x)
 	return x->slot != NULL;
 }
 
+/* AE4 */
+static bool enter_backlog(struct exchange *x)
+{
+	if (x->is_in_backlog || !audit_entry_is_change(&x->request, x->method))
+		return true;
+	x->is_in_backlog = audit_backlog_admit(x->all->options->audits);
+	if (!x->is_in_backlog)
+		request_error(&x->request, HTTP_SERVICE_UNAVAILABLE, shutting_down);
+	return x->is_in_backlog;
+}
+
 static void admit_and_dispatch(struct exchange *x)
 {
 	const struct admin_gate *gate = x->all->options->gate;
@@ -158,7 +170,7 @@ static void admit_and_dispatch(struct exchange *x)
 	if (gate != NULL ? gate->admit(accounts, r, x->method)
 			 : access_confirm(&x->worker->access, accounts, r, x->method)) {
 		trust_if_known(x);
-		if (take_slot(x))
+		if (take_slot(x) && enter_backlog(x))
 			dispatch(accounts, r, x->method);
 	}
 }
@@ -188,6 +200,8 @@ static void complete_response(struct exchange *x)
 	struct request *r = &x->request;
 
 	fair_release(x->worker->slots, &x->slot, 1);
+	if (x->is_in_backlog)
+		audit_backlog_remove(r->options->audits);
 	if (r->gathered != NULL)
 		refine_answer(x);
 	if (r->method[0] != '\0' && r->user.right != ADMIN_NOTHING &&

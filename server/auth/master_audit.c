@@ -2,6 +2,7 @@
 
 #include "server/directory/domain_find.h"
 #include "server/front/ask.h"
+#include "server/front/audit_backlog.h"
 #include "server/front/front.h"
 #include "storage/base/audit_id.h"
 #include "storage/base/clock.h"
@@ -14,6 +15,7 @@ enum { PERIOD_SECONDS = 3600 };
 /* In the arena of its ask. */
 struct master_login {
 	_Atomic uint64_t *slot;
+	struct audit_backlog *backlog;
 	Tm__AuditEntry entry;
 };
 
@@ -22,6 +24,7 @@ static void on_login_recorded(void *data, struct ask *a, const Tm__OpResult *res
 	struct master_login *l = data;
 
 	(void)a;
+	audit_backlog_remove(l->backlog);
 	if (result->outcome == TM__OUTCOME__DONE)
 		return;
 	atomic_store(l->slot, 0);
@@ -57,7 +60,9 @@ void master_audit_note(struct master_audit *m, const struct auth_peer *peer, con
 	Tm__Op *op = ask_op(a, key, TM__OP__WHAT_NOTE_AUDIT);
 	char *domain = domain_of_address(arena, name);
 
-	*l = (struct master_login){ slot, TM__AUDIT_ENTRY__INIT };
+	*l = (struct master_login){ slot, front_options(peer->front)->audits,
+				    TM__AUDIT_ENTRY__INIT };
+	audit_backlog_add(l->backlog);
 	l->entry.id = audit_id_generate(clock_real_us());
 	l->entry.kind = TM__AUDIT_ENTRY__KIND__READING;
 	l->entry.by = move_to_arena(arena, g_strconcat("account:", master, NULL));

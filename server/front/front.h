@@ -33,6 +33,7 @@
 #include <stdint.h>
 
 struct activity;
+struct audit_backlog;
 struct auth;
 struct config;
 struct domain_cache;
@@ -53,6 +54,7 @@ struct front_options {
 	struct limited *limited;      /* who has reached a sending limit; may be NULL */
 	struct meters *meters;        /* what clients do; NULL: it is not counted */
 	struct memory_budget *memory; /* NULL: clients may use any amount */
+	struct audit_backlog *audits; /* may be NULL */
 	struct loop *const *loops;    /* all of them, by index */
 	unsigned loop_count;
 	/* As of a front_client, once on each loop and before its clients; may be NULL. */

@@ -314,6 +314,7 @@ static int open_fronts(struct server *s)
 		.limited = s->limited,
 		.meters = s->meters,
 		.memory = s->memory,
+		.audits = &s->audits,
 		.signed_out = on_signed_out,
 		.data = s,
 	};
@@ -583,9 +584,11 @@ void server_close(struct server **ss)
 	if (s == NULL)
 		return;
 	systemd_tell("STOPPING=1");
-	if (s->started && !server_failed(s) && !server_refused(s))
+	if (s->started && !server_failed(s) && !server_refused(s)) {
+		server_finish_changes(s);
 		node_hand_over_all(s->node, TEST_BOUND("TIDEMARK_RESTART_MILLISECONDS",
 						       HAND_OVER_MILLISECONDS));
+	}
 	object_stores_stop(s->objects);
 	cold_check_stop(s->cold_check);
 	admin_close(&s->secure_admin);

@@ -316,6 +316,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.node = s->node->db->identity.node;
 	o.activity = s->activity;
 	o.meters = s->meters;
+	o.audits = &s->audits;
 	o.site = s->site;
 	o.sieve = s->sieve;
 	o.has_relay = s->relay != NULL;

@@ -6,6 +6,7 @@
 #include "replication/node.h"
 #include "server/auth/auth.h"
 #include "server/config/config.h"
+#include "server/front/audit_backlog.h"
 #include "server/main/server.h"
 #include "server/net/tls.h"
 #include "storage/backup/data_copy.h"
@@ -91,6 +92,7 @@ struct server {
 	struct summary_cache *summaries;
 	struct admin *admins[ADMINS_MAX];
 	unsigned admin_count;
+	struct audit_backlog audits;
 	const char *new_folders[NEW_FOLDERS_MAX + 1];
 	/* Files. */
 	char admin_token[FILE_NAME_MAX_BYTES], admin_tokens[FILE_NAME_MAX_BYTES];
@@ -187,6 +189,8 @@ void server_serve_packer(struct server *s);
 
 /* ---- server_stop.c ---- */
 
+/* Refuses new admin changes, and waits a limited time for the others and their audit entries. */
+void server_finish_changes(struct server *s);
 /* Say good-bye to all clients, if the server has started, and end the loops. */
 void server_stop_threads(struct server *s);
 

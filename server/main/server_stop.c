@@ -23,7 +23,9 @@ enum {
 	GOODBYE_MILLISECONDS = 3000,   /* for the answers under way, and to read them and the BYE */
 	LAST_WORDS_MILLISECONDS = 200, /* to read a BYE that comes instead of an answer */
 	ANSWERS_MILLISECONDS = 2000,   /* for what nobody is there to hear any more */
-	STOP_MILLISECONDS = 60 * 1000, /* for all of it: TimeoutStopSec of ops/systemd */
+	CHANGES_MILLISECONDS = 10 * 1000, /* for admin changes and their audit entries */
+	LOGINS_MILLISECONDS = 3000,       /* for the entries of master logins since then */
+	STOP_MILLISECONDS = 60 * 1000,    /* for all of it: TimeoutStopSec of ops/systemd */
 };
 
 enum stop_stage {
@@ -92,6 +94,11 @@ static bool nobody_waits(const struct server *s)
 	return node_is_idle(s->node);
 }
 
+static bool is_all_audited(const struct server *s)
+{
+	return atomic_load(&s->audits.count) == 0;
+}
+
 static void wait_for_clients(const struct server *s, bool (*done)(const struct server *s),
 			     uint64_t milliseconds)
 {
@@ -114,6 +121,7 @@ static void say_goodbye(struct server *s)
 	tell_fronts(s, STOP_NOW);
 	wait_for_clients(s, nobody_is_connected, LAST_WORDS_MILLISECONDS);
 	tell_fronts(s, STOP_DROP);
+	wait_for_clients(s, is_all_audited, LOGINS_MILLISECONDS);
 	wait_for_clients(s, nobody_waits, ANSWERS_MILLISECONDS);
 	if (nobody_waits(s))
 		return;
@@ -142,6 +150,19 @@ void server_leave(struct server *s)
 	sigaddset(&enough, SIGTERM);
 	sigaddset(&enough, SIGINT);
 	(void)sigtimedwait(&enough, NULL, &time);
+}
+
+/* This precedes the handover, because the other nodes may be stopping too. */
+void server_finish_changes(struct server *s)
+{
+	atomic_store(&s->audits.is_closed, true);
+	if (is_all_audited(s))
+		return;
+	log_info("waiting for changes and their audit entries");
+	wait_for_clients(s, is_all_audited, CHANGES_MILLISECONDS);
+	if (!is_all_audited(s))
+		log_warn("the audit log may lack an entry",
+			 LOG_STR("why", "a change or its entry is unfinished at shutdown"));
 }
 
 void server_stop_threads(struct server *s)

@@ -221,6 +221,32 @@ def test_waiting_requests_survive_their_clients_and_end_with_the_server():
         s.remove()
 
 
+def test_a_server_that_stops_finishes_and_audits_the_changes_in_flight():
+    def post(path, **fields):
+        body = json.dumps(fields).encode()
+        return POST.replace(b"/accounts", path) + length_of(body) + body
+
+    s = Server(extra="partitions: 4\n").start()
+    try:
+        with Client(s, HEALTH) as domain, Client(s, HEALTH) as panel, Client(s, HEALTH) as late:
+            assert domain.status() == panel.status() == late.status() == 200
+            with stopped_threads(s.process.pid, "loop-"):
+                domain.send(post(b"/domains", name="shop.example"))
+                panel.send(post(b"/tokens", name="panel", rights="all"))
+                assert s.admin.request("GET", "/nothing")[0] == 404  # It queues after them.
+                s.signal(signal.SIGTERM)
+                wait_until(lambda: "waiting for changes" in s.log_tail()
+                           or select.select([domain.socket], [], [], 0)[0])
+                late.send(post(b"/domains", name="late.example"))
+                assert late.status() == 503 and b"shutting down" in late.body
+            assert domain.status() == panel.status() == 201
+        assert s.wait_end() == 0, s.log_tail()
+        log = str(s.start().admin.checked("GET", "/audit"))
+        assert "shop.example" in log and "panel" in log and "late.example" not in log
+    finally:
+        s.remove()
+
+
 @pytest.mark.slow
 def test_silent_clients_are_disconnected(server):
     """The limit is 30 s, and the clients give up long before the mail ports' 300 s."""

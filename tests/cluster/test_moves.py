@@ -57,8 +57,9 @@ def test_a_node_comes_and_another_is_drained_and_removed(make_cluster):
                    what="that all its copies are deleted")
     # A removal that its command has not seen ends the node too, and the command can be repeated.
     logged = len(c.log(gone))
-    c.admin(x).checked("POST", "/cluster/nodes/%d" % gone, {"state": "removed"})
+    c.admin(gone).checked("POST", "/cluster/nodes/%d" % gone, {"state": "removed"})
     c.wait_until(lambda _: c.process_state("nodes", {"id": gone}) == "down", what="stopped")
+    assert "requested the removal of node %d" % gone in str(c.admin(x).checked("GET", "/audit"))
     with open(os.path.join(c.data(x), "nodes")) as f:  # Backups and `recover` rely on it.
         assert '"state":"removed"' in f.read()
     assert 'level=info msg="stopping: this node was removed from the cluster' in c.log(gone)

@@ -25,7 +25,7 @@ JUSTIFIED = {
     "snapshot transfer incomplete": NODE_ABSENT,
     "replica is outdated, and must rejoin": NODE_ABSENT,
     "waiting for another in-sync replica": KILLS,
-    # An outage or the end of the node can lose the entry of a request under way (docs/security.md).
+    # An outage can lose an entry, and a removed node is cut off too (docs/security.md).
     "the audit log may lack an entry": NODE_ABSENT + ETCD_ABSENT + ["remove-node"],
     "a push service did not accept a message": FAMILIES["pause"] + ["starve"],
     "etcd is unreachable": ETCD_ABSENT,

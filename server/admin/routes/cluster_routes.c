@@ -1,5 +1,6 @@
 #include "server/admin/routes/cluster_routes.h"
 
+#include "server/admin/audit_entry.h"
 #include "server/admin/pending.h"
 #include "server/auth/account_name.h"
 #include "storage/base/err.h"
@@ -97,12 +98,19 @@ static uint32_t parse_node_id(const char *id)
 	return *id < '1' || *id > '9' || *end != '\0' || node > UINT32_MAX ? 0 : (uint32_t)node;
 }
 
+/* Its peers ignore a removed node, so the entry cannot follow the change. */
+static void record_own_removal(struct account_routes *a, struct request *r)
+{
+	g_autofree char *text = g_strdup_printf("requested the removal of node %u", a->node);
+
+	audit_entry_store_first(a, r, text);
+}
+
 void cluster_post_node(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	struct admin_wish w = { .node = parse_node_id(r->item) };
 
-	(void)a;
 	if (w.node == 0)
 		request_error(r, HTTP_NOT_FOUND, "no such node");
 	else if (!json_is_object(j) || json_object_size(j) != 1 ||
@@ -110,6 +118,8 @@ void cluster_post_node(struct account_routes *a, struct request *r)
 		request_error(r, HTTP_BAD_REQUEST,
 			      "send {\"state\":\"member\"|\"draining\"|\"removed\"|\"lost\"|"
 			      "\"aside\"|\"not-aside\"}");
+	else if (w.kind == ADMIN_WISH_REMOVED && w.node == a->node && !r->is_audited)
+		record_own_removal(a, r);
 	else
 		wish(r, &w);
 	json_decref(j);
