@@ -72,7 +72,7 @@ def test_only_options_that_may_differ_do_so_after_a_join(tmp_path, sections):
                  "search.open-files", "search.compaction-threads")
         assert {option for option in differing if not option.startswith(local)} == {
             "limits.commands", "limits.traffic", "limits.command-length", "lmtp.announce-dsn",
-            "limits.idle-notice", "users.follow-userdb"}
+            "limits.idle-notice"}
 
 
 def test_own_values_stay_and_are_reported(tmp_path, capsys):
@@ -107,17 +107,25 @@ def test_global_scripts_must_be_copied_first(tmp_path):
         adopt_sections(second)
 
 
-def test_the_identity_provider_is_copied_once_its_files_are(tmp_path):
+@pytest.mark.parametrize("sections", [
+    "openid: {issuer: 'https://id.example', client-id: console, ca: %s, client-secret-file: %s, "
+    "name: ID}\n",
+    "users: {create-accounts: true}\nldap: {servers: ['ldaps://dc.example'], base: 'dc=example', "
+    "ca: %s, bind-dn: tidemark, password-file: %s}\n",
+    "users: {url: 'https://id.example/', url-ca: %s}\noauth: {keys: %s, audience: mail}\n",
+    "oauth: {introspection-url: 'https://id.example/', ca: %s, client-id: mail, "
+    "client-secret-file: %s}\n"], ids=["openid", "ldap", "users", "oauth"])
+def test_the_identity_provider_is_copied_once_its_files_are(tmp_path, sections):
     files = [str(tmp_path / name) for name in ("ca.pem", "secret")]
-    first, second = invited(tmp_path, "openid: {issuer: 'https://id.example', client-id: console, "
-                            "ca: %s, client-secret-file: %s, name: ID}\n" % tuple(files))
+    first, second = invited(tmp_path, sections % tuple(files))
     with pytest.raises(Trouble, match=" and ".join(files)):
         adopt(second)
     for path in files:
         write(path, "x\n", 0o600)
     adopt(second)
     assert not [option for option, _ in first.config.values().items() ^
-                second.config.values().items() if option.startswith("openid.")]
+                second.config.values().items()
+                if option.startswith(("users.", "ldap.", "oauth.", "openid."))]
 
 
 def test_another_identity_provider_is_reported(tmp_path, capsys):

@@ -1,6 +1,7 @@
 """shared_sections.py: a joining machine gets the SECTIONS of the machine that made its token.
 Without them, a node could not read the old mail of the partitions that it comes to lead, or send
 their push messages, and it would apply other sending limits, filters and rules for signing in.
+Without the directory, it would reject the mail of new users, and admit disabled ones.
 """
 from __future__ import annotations
 
@@ -13,8 +14,9 @@ from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble, say
 from tidemark.node.equal_options import OFFER, offer_line
 
-SECTIONS = ("cold", "push", "sending", "auth", "openid", "sieve")
-FILE_OPTIONS = ("push.ca", "openid.ca", "openid.client-secret-file")
+SECTIONS = ("cold", "push", "sending", "auth", "users", "ldap", "oauth", "openid", "sieve")
+FILE_OPTIONS = ("push.ca", "users.url-ca", "ldap.ca", "ldap.password-file", "oauth.ca",
+                "oauth.client-secret-file", "oauth.keys", "openid.ca", "openid.client-secret-file")
 SECOND_FACTOR = "console.require-second-factor"  # the rest of its section is specific to a machine
 SECTIONS_FILE = "shared-sections"
 
