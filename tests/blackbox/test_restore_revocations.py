@@ -333,6 +333,19 @@ def test_the_last_of_two_deletions_counts(site, life):
     assert site.admits(ANN, "new")
 
 
+def test_a_gap_that_may_hide_a_second_deletion_is_reported(site):
+    first = site.backup()
+    site.server.admin.delete(ANN)
+    second = site.backup()
+    assert "known up to" not in site.ops("restore", ANN, "--into", "--at", first)[0]
+    site.ask("PUT", PAGE, {"password": "new"})
+    site.server.admin.delete(ANN)
+    take_copy(site.server.admin)
+    site.backup()
+    said, _ = site.ops("restore", ANN, "--into", "--at", first)
+    assert "revocations are known up to " + second in said
+
+
 @pytest.mark.parametrize("backups", [0, 1])
 def test_a_share_that_was_removed_from_a_restored_folder_stays_away(site, backups):
     grant(site)

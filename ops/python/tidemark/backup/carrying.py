@@ -110,7 +110,9 @@ class Carrying:
         found = self.found.get(sought)
         if found is None:
             return self.base.time
-        return COMPLETE if found.is_final else max(found.snapshot.time, self.base.time)
+        # After its deletion, it may have been restored, changed and deleted between two runs.
+        return max(self.base.time, self.later.unsaved_from.get(sought, COMPLETE)
+                   if found.is_final else found.snapshot.time)
 
     def keep_account(self, account: Json, partition: int) -> None:
         """Changes the line, including its folders."""

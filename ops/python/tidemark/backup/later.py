@@ -110,6 +110,8 @@ class Later:
         self.holders: dict[tuple[str, int], Holder] = {}  # from all snapshots
         # The partitions and ids that each lineage has had.
         self.owners: dict[str, set[tuple[int, int]]] = defaultdict(set)
+        # For what has disappeared, the next run after which the changes were not saved.
+        self.unsaved_from: dict[Sought, int] = {}
         self.read = functools.lru_cache(1 if lineages is None else None)(self.read_gap)
         self.created_after = functools.cache(self.read_creations)
 
@@ -283,6 +285,9 @@ class Later:
                 if at > last and (i == 0 or reappears(sought, i)):
                     last = last_with(sought, times[i:])
                     gaps.setdefault(last, set()).add(sought)
+            for at in times[:-1]:
+                if at > last and self.created_after(share, at) is None:
+                    self.unsaved_from[sought] = min(at, self.unsaved_from.get(sought, at))
         for at, some in sorted(gaps.items()):
             if snapshot := self.read(share, at):
                 yield snapshot, some
