@@ -91,10 +91,10 @@ class CreatedToken(Derived):
         site.admin.checked("POST", user.page + "/rename", {"name": "new-" + user.name})
         return user, names, console
 
-    def check_command(self, site, *words):
+    def check_command(self, site, verb, prefix=""):
         def run(user, *more):
             return subprocess.run(
-                [ROOT + "/ops/account", words[0], user.name, *words[1:], *more, "--admin",
+                [ROOT + "/ops/account", verb, prefix + user.name, *more, "--admin",
                  "%s:%d" % site.address("admin")], capture_output=True, text=True,
                 check=True).stderr
 
@@ -114,6 +114,7 @@ class CreatedToken(Derived):
 
     def reused_name(self, site):
         self.check_command(site, "delete")
+        self.check_command(site, "set-aside", "new-")  # It takes no former name of an open account.
 
 
 def rows():

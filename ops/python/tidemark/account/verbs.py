@@ -175,7 +175,9 @@ class Account:
         derived.warn_of_released(tokens, self.name)
 
     def set_aside(self) -> None:
+        tokens = self.tokens()  # Once the name is free, nothing leads to them.
         binding.set_aside(self.admin, self.name, self.said.new_name)
+        self.offer_to_revoke(tokens)
 
     def rebind(self) -> int:
         if bool(self.name) == bool(self.said.all):

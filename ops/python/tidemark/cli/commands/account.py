@@ -138,7 +138,7 @@ COMMAND = Command(
           "account.verbs:Account.set_aside",
           """Blocks an account, renames it to NEW (by default with .left-DATE), and releases its
           name. Its mail stays. An account is refused while its LDAP entry exists.""",
-          (NAME, Word("NEW", "new_name", "", options.nonempty)),
+          (NAME, Word("NEW", "new_name", "", options.nonempty)), (REVOKE_TOKENS,),
           json='Prints {"name":NEW,"from":NAME,"done":"set aside"}.'),
      Verb("rebind", "bind an account to a recreated LDAP entry", "account.verbs:Account.rebind",
           """Binds an account to the LDAP entry that now has its name, whose user then reads its
