@@ -225,6 +225,19 @@ def test_a_local_password_does_not_detach_an_account(slapd):
         assert site.log_in(ANN) == "OK"
 
 
+def test_detaching_a_leaver_warns_of_the_credentials_that_return(slapd):
+    with LdapSite([slapd.url]) as site:
+        greet(site, JOE, ANN)
+        app = site.app_password(JOE)
+        slapd.change(user_dn("joe"), "delete")
+        assert site.log_in(JOE, app) == BLOCKED
+        assert ["account secure" in command(site, "account", "detach", name).stderr
+                for name in (JOE, ANN)] == [True, False]
+        assert site.log_in(JOE, app) == "OK"
+        account(site, "secure", JOE, "--json")
+        assert site.log_in(JOE, app) == FAILED
+
+
 def test_accounts_of_the_last_release_are_bound_after_finalize(slapd):
     with LdapSite([slapd.url], env={"TIDEMARK_PROTOCOL": "11"}, **OFTEN) as site:
         assert site.deliver(JOE) == site.deliver(ANN) == 250

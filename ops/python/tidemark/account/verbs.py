@@ -12,7 +12,7 @@ from tidemark.account_names import normal_name
 from tidemark.admin import Json, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain.hosted import warn_unless_hosted
-from tidemark.messages import (Usage, print_json, read_new_password, read_secret, say,
+from tidemark.messages import (Usage, command_of, print_json, read_new_password, read_secret, say,
                                warn_secret_shown)
 from tidemark.output import Text, confirm_deletion, is_interactive, print_result
 from tidemark.terminal import Terminal, clean
@@ -185,8 +185,12 @@ class Account:
         return binding.rebind(self.admin, self.name, self.said.dry_run)
 
     def detach(self) -> None:
+        has_departed = "departed" in self.admin.get(self.page)
         self.change("DELETE", self.page + "/binding", None,
                     "Made %s a local account." % self.name, "detached")
+        if has_departed:
+            say("warning: the departed user's application passwords and any local password work "
+                "again; to revoke them, run `%s secure %s`" % (command_of("account"), self.name))
 
     def confirm_departures(self) -> None:
         binding.confirm_departures(self.admin, self.said.dry_run, self.said.yes)
