@@ -30,11 +30,12 @@ def is_interactive() -> bool:
     return sys.stdin.isatty() and sys.stdout.isatty()
 
 
-def confirm_deletion(is_confirmed: bool, question: Callable[[], str]) -> None:
+def confirm_deletion(is_confirmed: bool, question: Callable[[], str],
+                     refusal: str = "nothing was deleted") -> None:
     """Asks in a terminal, and raises Trouble unless the user agrees. An empty question means that
     nothing would be lost."""
     if is_interactive() and not is_confirmed and (text := question()) and not agrees(text):
-        raise Trouble("nothing was deleted")
+        raise Trouble(refusal)
 
 
 def print_sentence(sentence: str) -> None:

@@ -5,8 +5,8 @@ import time
 
 from tidemark.account_names import normal_name
 from tidemark.admin import Admin, Json, Refused, path_part
-from tidemark.messages import Trouble, agrees, counted, say
-from tidemark.output import is_interactive, print_result
+from tidemark.messages import Trouble, counted, say
+from tidemark.output import confirm_deletion, print_result
 from tidemark.terminal import clean
 
 SET_ASIDE = "This account has been set aside"
@@ -94,9 +94,8 @@ def confirm_departures(admin: Admin, is_dry: bool, is_agreed: bool) -> None:
     if recreated := sum(bool(b["candidate"] and not b["obstacle"]) for _, b in missing):
         say("warning: new entries have the names of %s; if they are the same users, run "
             "tidemark account rebind --all instead" % counted(recreated, "account", "accounts"))
-    if names and not is_dry and not is_agreed and is_interactive() and not agrees(
-            "Reject the mail and the logins of %s?" % counted(len(names), "account", "accounts")):
-        raise Trouble("nothing was changed")
+    question = "Reject the mail and the logins of %s?" % counted(len(names), "account", "accounts")
+    confirm_deletion(is_agreed or is_dry or not names, lambda: question, "nothing was changed")
     for name in [] if is_dry else names:
         admin.text("POST", page_of(name, "/departure"), {})
     print_names("departed", names, "Would record the departure of %s." if is_dry
