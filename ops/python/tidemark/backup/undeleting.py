@@ -10,18 +10,18 @@ import os
 import shlex
 import time
 
-from tidemark import admin
 from tidemark.backup.backups import Backups
 from tidemark.backup.choose import near
 from tidemark.backup.commands import guarded, tell
 from tidemark.backup.elsewhere import Places, tell as tell_places
+from tidemark.backup.heal_hint import same_server_words
 from tidemark.backup.recalling import Recalling
 from tidemark.backup.remembered import Remembered
 from tidemark.backup.reviving import Reviving
 from tidemark.backup.searching import Searching
 from tidemark.backup.session import Server
 from tidemark.backup.vault import Share, Vault
-from tidemark.backup.words import PLACE, counted, span_of, time_text
+from tidemark.backup.words import counted, span_of, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import page_of
 from tidemark.migrate.here import Here
@@ -111,14 +111,10 @@ def looked_at(shares: list[Share], since: float) -> str:
     return "from %s to %s" % (time_text(max(since, min(times))), until)
 
 
-def restore_command(options: argparse.Namespace, account: str, folder: str, at: float) -> str:
-    """With the same options, as far as they matter there."""
-    words = [account, "--folder", folder, "--at", time_text(at), "--into"]
-    for option, value, usual in (("--from", options.source, PLACE),
-                                 ("--server", options.server, "127.0.0.1:143"),
-                                 ("--admin", options.admin, admin.usual()),
-                                 ("--token", options.token, None)):
-        words += [option, value] if value != usual else []
+def copy_back_command(options: argparse.Namespace, account: str, folder: str, at: float) -> str:
+    """Returns the command that copies moved messages into their former folder."""
+    words = [account, "--folder", folder, "--at", time_text(at), "--into",
+             *same_server_words(options, options.server)]
     words += ["--insecure"] if options.insecure else []
     return "%s %s" % (os.environ["ME"].replace("undelete", "restore"), shlex.join(words))
 
@@ -146,7 +142,7 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
         else:
             reviving.result.problems.append("to search further, " + advice)
     reviving.carried.report()
-    tell_places(name, found.places, lambda *what: restore_command(options, name, *what))
+    tell_places(name, found.places, lambda *what: copy_back_command(options, name, *what))
     return found
 
 
