@@ -5,6 +5,7 @@
  * on the partition of its domain. */
 #include "server/addresses/resolver.h"
 
+#include "server/addresses/address_owner.h"
 #include "server/addresses/bound_address.h"
 #include "server/addresses/forward_address.h"
 #include "server/addresses/recipient_names.h"
@@ -13,12 +14,10 @@
 #include "server/auth/auth.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
-#include "server/auth/stored_name.h"
 #include "server/auth/userdb_follow.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/front/name_read.h"
-#include "storage/base/account_binding.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
 
@@ -100,8 +99,6 @@ struct resolver {
 	struct hop hop;
 	struct recipient_names names;
 	size_t name_at;
-	const char *owner_name;     /* of the entry with such an address */
-	const char *owner_id;       /* likewise, or NULL */
 	const Tm__ReadFrame *match; /* the account or alias with this name */
 	const char *match_detail;   /* while the userdb is asked about that account */
 	bool asks_directory;        /* the names are tried as users' further addresses */
@@ -649,14 +646,10 @@ static void on_named_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 /* ---- users' further addresses in the directory ---- */
 
-static void on_owner_account(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
+static void on_owner(void *data, const Tm__ReadFrame *f, const char *name, bool is_of_other_entry)
 {
 	struct resolver *r = data;
-	bool is_of_other_entry = r->owner_id != NULL && f->account != NULL &&
-				 account_is_bound(f->account) &&
-				 !account_answers_to(f->account, r->owner_id);
 
-	(void)a;
 	g_free(r->names.at[r->name_at]);
 	r->names.at[r->name_at] = g_strdup(name);
 	if (is_of_other_entry && !is_for_sender(r))
@@ -669,40 +662,6 @@ static void on_owner_account(void *data, struct ask *a, const Tm__ReadFrame *f, 
 		next_name(r);
 	else
 		ask_about_name(r); /* which creates the account */
-}
-
-static void find_owner_by_name(struct resolver *r)
-{
-	const struct name_query q = row_query(r, r->owner_name);
-
-	stored_name_find(ask_of(r), &q, on_owner_account, r);
-}
-
-/* The account need not have its entry's name. A cached id may be that of a former user. */
-static void on_account_of_owner_id(void *data, struct ask *a, const Tm__ReadFrame *f)
-{
-	struct resolver *r = data;
-
-	if (f->account != NULL && account_binding(f->account)->removed_by[0] == '\0')
-		on_owner_account(r, a, f, account_current_name(f->account));
-	else if (f->account != NULL || f->outcome == TM__OUTCOME__NO_ACCOUNT)
-		find_owner_by_name(r);
-	else
-		finish(r, &no_partition);
-}
-
-static void find_owner(struct resolver *r, struct span name, const char *id)
-{
-	bool has_id = id != NULL && id[0] != '\0' && binding_directory(r->front) != NULL;
-
-	r->owner_name = copy_text(r, name);
-	r->owner_id = has_id ? copy_text(r, span_str(id)) : NULL;
-	const struct name_query q = row_query(r, r->owner_id);
-
-	if (has_id)
-		name_read(ask_of(r), &q, on_account_of_owner_id, r);
-	else
-		find_owner_by_name(r);
 }
 
 static void on_address_owner(void *data, const struct users_answer *a)
@@ -719,7 +678,9 @@ static void on_address_owner(void *data, const struct users_answer *a)
 		   account_name_normalise(span_str(a->account), &name) != OK) {
 		next_name(r);
 	} else if (r->domain == NULL || !is_stopped_by(r, r->domain->suspension)) {
-		find_owner(r, buf_span(&name), a->entry);
+		const struct name_query q = row_query(r, copy_text(r, buf_span(&name)));
+
+		address_owner_read(ask_of(r), &q, a->entry, on_owner, r);
 	}
 	buf_free(&name);
 }
