@@ -22,10 +22,9 @@ struct auth_attempt {
 	const char *mechanism;     /* for the log */
 	bool imports;              /* by a secret of import_secret.h, which was right */
 	struct import_grant grant; /* of that secret */
-	bool has_ticket; /* `who` holds the id and the credentials that the ticket states */
-	const struct auth_provider_user
-		*provider_user; /* NULL unless it is auth_provider_login() */
-	bool login_command;     /* what is malformed is just a wrong name or password */
+	bool has_ticket;    /* `who` holds the id and the credentials that the ticket states */
+	bool login_command; /* what is malformed is just a wrong name or password */
+	const struct auth_provider_user *provider_user; /* of auth_provider_login(), or NULL */
 
 	/* The loop's. */
 	enum attempt_state state;

@@ -48,8 +48,8 @@ struct failure_log {
 
 static void write_failure(const struct login_failure *f, uint64_t left_out)
 {
-	if (f->detail !=
-	    NULL) /* fail2ban's filter would not match the next line with another key */
+	/* The detail gets its own line, because fail2ban's filter allows no further key. */
+	if (f->detail != NULL)
 		log_info("token refused", LOG_SESSION(f->session), LOG_SPAN("account", f->account),
 			 LOG_STR("why", f->detail));
 	log_info("not authenticated", LOG_SESSION(f->session), LOG_SPAN("account", f->account),

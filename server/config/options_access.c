@@ -108,8 +108,7 @@ static const struct option rows[] = {
 	  .reloadable = true, .equal = EQUAL_VALUE,
 	  .doc = "Store a message in an account's INBOX when it gets a new forwarding address, "
 		 "application password, second factor or explicit link to an identity provider, "
-		 "and when staff resets its password or "
-		 "removes its second factor." },
+		 "and when staff resets its password or removes its second factor." },
 	{ "auth.failure-delay", OPTION_DURATION, AT(auth.failure_delay_ms), .max = 60000,
 	  .preset = "1s", .reloadable = true,
 	  .doc = "Delay of a login after several failed ones; it doubles with each further "
@@ -255,9 +254,9 @@ static const struct option rows[] = {
 	  .doc = "Rate limit: commands per second that all clients of one account together may "
 		 "send to one service (IMAP, JMAP, POP3, ManageSieve) on this node, averaged over "
 		 "a minute. Responses to clients over the limit are delayed. 0 means no limit. "
-		 "Mail clients never reach 1000, and queues are exempt. "
-		 "This limit and limits.traffic can be overridden per account (tidemark "
-		 "account limits). Newly generated configurations set 2000." },
+		 "Mail clients never reach 1000, and queues are exempt. This limit and "
+		 "limits.traffic can be overridden per account (tidemark account limits). Newly "
+		 "generated configurations set 2000." },
 	{ "limits.traffic", OPTION_SIZE, AT(limits.traffic), .max = (uint64_t)1 << 60,
 	  .preset = "0", .reloadable = true,
 	  .doc = "Bytes per day (UTC) that all clients of one account together may send and "

@@ -10,11 +10,9 @@ static const struct option rows[] = {
 	  .flaw = option_ldap_flaw,
 	  .allowed = "ldaps://HOST or ldap://HOST, with an optional :PORT",
 	  .doc = "Servers of an LDAP directory, which checks the passwords of accounts that have "
-		 "no "
-		 "password in Tidemark. A node uses the first server that answers, and returns to "
-		 "an earlier one when it is back. "
-		 "A server that does not answer within its share of users.timeout has failed. "
-		 "Referrals are not followed." },
+		 "no password in Tidemark. A node uses the first server that answers, and returns "
+		 "to an earlier one when it is back. A server that does not answer within its "
+		 "share of users.timeout has failed. Referrals are not followed." },
 	{ "ldap.starttls", OPTION_BOOL, AT(ldap.starttls), .preset = "true",
 	  .doc = "Require StartTLS from ldap:// servers. It can be turned off only if they are "
 		 "127.0.0.1, [::1] or localhost." },
@@ -47,9 +45,8 @@ static const struct option rows[] = {
 	{ "ldap.id-attribute", OPTION_STRING, AT(ldap.id_attribute), .min = 1,
 	  .max = LDAP_ATTRIBUTE_BYTES, .flaw = option_attribute_flaw, .example = "ipaUniqueID",
 	  .doc = "The attribute with an entry's permanent id, to which its account is bound. It "
-		 "must "
-		 "have one value, which never changes and is never reused, and should be indexed. "
-		 "Defaults to objectGUID or entryUUID, whichever the entry has." },
+		 "must have one value, which never changes and is never reused, and should be "
+		 "indexed. Defaults to objectGUID or entryUUID, whichever the entry has." },
 	{ "ldap.reread-interval", OPTION_DURATION, AT(ldap.reread_ms), .min = 1000, .max = 86400000,
 	  .preset = "5m",
 	  .doc = "How often the entries of all accounts are read, to apply departures and new "
@@ -59,11 +56,10 @@ static const struct option rows[] = {
 	  .max = LDAP_ADDRESS_ATTRIBUTES_MAX, .preset = "[]", .flaw = option_attribute_flaw,
 	  .allowed = "names of attributes",
 	  .doc = "The attributes with the addresses at which a user receives mail and from which "
-		 "the user may send, such as [mail, proxyAddresses]. "
-		 "A value may begin with smtp:. Only addresses in added domains and in "
-		 "lmtp.domains apply, and never the name of an account or an alias. "
-		 "Mail is deferred if several users have its address. Users must be unable to "
-		 "change these attributes." },
+		 "the user may send, such as [mail, proxyAddresses]. A value may begin with smtp:. "
+		 "Only addresses in added domains and in lmtp.domains apply, and never the name of "
+		 "an account or an alias. Mail is deferred if several users have its address. "
+		 "Users must be unable to change these attributes." },
 	{ "ldap.quota-attribute", OPTION_STRING, AT(ldap.quota_attribute), .min = 1,
 	  .max = LDAP_ATTRIBUTE_BYTES, .example = "mailQuota",
 	  .doc = "The attribute with the account's quota: a number of bytes, a size such as 5G, or "

@@ -12,12 +12,11 @@ static const struct operation operations[] = {
 	{ "POST", "/session", session_post, .roles = FOR_ALL_ROLES, .audit_flags = AUDIT_NEVER,
 	  .summary =
 		  "Sign in with `name` and `password`, or with `token`. The response sets the "
-		  "session's cookie. An account with a second factor also needs a TOTP or "
-		  "recovery `code`; without one, the 401 response has `code_required`. "
-		  "After /session/provider, send `flow_token` with the provider's `state`, "
-		  "`iss` and `authorization_code`. A 401 response then has a new `flow_token` to "
-		  "send "
-		  "with `code`, or `fresh_required` if the sign-in must be repeated with `fresh`.",
+		  "session's cookie. An account with a second factor also needs a TOTP or recovery "
+		  "`code`; without one, the 401 response has `code_required`. After "
+		  "/session/provider, send `flow_token` with the provider's `state`, `iss` and "
+		  "`authorization_code`. A 401 response then has a new `flow_token` to send with "
+		  "`code`, or `fresh_required` if the sign-in must be repeated with `fresh`.",
 	  .body = "name:string password:string code:string token:string flow_token:string "
 		  "state:string authorization_code:string iss:string",
 	  .answer = "ConsoleSession", .faults = "409 429 503" },
@@ -37,9 +36,8 @@ static const struct operation operations[] = {
 	  .answer =
 		  "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
 		  "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
-		  "forwarding*:Forwarding paused:[string] scope:string "
-		  "second_factor:SecondFactor provider_link:ProviderLink "
-		  "password*:boolean password_set*:time? "
+		  "forwarding*:Forwarding paused:[string] scope:string second_factor:SecondFactor "
+		  "provider_link:ProviderLink password*:boolean password_set*:time? "
 		  "password_set_by*:string? password_last_used*:time? app_passwords*:[AppPassword]",
 	  .faults = "503" },
 	{ "PUT", "/me/password", me_put_password, .roles = FOR_USER,
@@ -86,8 +84,7 @@ static const struct operation operations[] = {
 	{ "PUT", "/me/confirmation", me_finish_confirmation, .roles = FOR_USER,
 	  .audit_flags = AUDIT_NEVER,
 	  .summary = "Exchange the provider's response for a confirmation. For `seconds`, this "
-		     "session "
-		     "can send it in place of the user's current password.",
+		     "session can send it in place of the user's current password.",
 	  .body = PROVIDER_RESPONSE, .answer = "confirmation*:string seconds*:integer",
 	  .faults = "409 429 503" },
 	{ "POST", "/me/provider-link", me_begin_link, .roles = FOR_USER, .audit_flags = AUDIT_NEVER,

@@ -59,8 +59,8 @@ static void add_urls(const struct jmap_session *s, json_t *to)
 		"/jmap/download/{accountId}/{blobId}/{name}?type={type}");
 	add_url(to, "uploadUrl", buf_span(&base), "/jmap/upload/{accountId}");
 	buf_puts(&base, "/jmap/events?types={types}&closeafter={closeafter}&ping={ping}");
-	if (s->http.dialog.who.master ==
-	    NULL) { /* A ticket would outlive the master user's rights. */
+	/* A ticket would outlive the master user's rights. */
+	if (s->http.dialog.who.master == NULL) {
 		buf_puts(&base, "&ticket=");
 		jmap_ticket_put(&s->http, &base);
 	}

@@ -290,8 +290,8 @@ static void end_without(struct users *u, struct ask *q)
 
 	leave_line(u, q);
 	if (!q->unanswered) {
-		if (!q->spares_directory ||
-		    u->ldap == NULL) /* otherwise the password may be right */
+		/* A password that the directory has not seen may be right. */
+		if (!q->spares_directory || u->ldap == NULL)
 			remember(u, q, USERS_NO);
 		end(u, q, USERS_NO);
 	} else if (c >= CACHED_OLD && (q->down || is_for_delivery(q))) {

@@ -332,8 +332,7 @@ static const struct operation operations[] = {
 	  .answer = "name*:string", .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/binding", binding_get,
 	  .summary = "Look an account up in the LDAP directory. `entry` is the id that it is bound "
-		     "to, "
-		     "and `missing` is true if no user has that id. A PUT would bind it to "
+		     "to, and `missing` is true if no user has that id. A PUT would bind it to "
 		     "`candidate`, unless there is an `obstacle`.",
 	  .answer = "name*:string entry*:string? missing*:boolean candidate*:string? "
 		    "obstacle*:string?",
