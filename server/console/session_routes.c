@@ -46,14 +46,15 @@ static json_t *session_json(const struct request *r)
 	bool is_account = r->own_key != NULL;
 
 	return json_pack(
-		"{s:s, s:s, s:s?, s:b, s:b, s:b, s:i, s:I, s:I, s:s, s:b, s:b}", "name",
+		"{s:s, s:s, s:s?, s:b, s:b, s:b, s:i, s:I, s:I, s:s, s:b, s:b, s:b}", "name",
 		is_account ? v->login.name : r->user.name, "role", admin_user_role(&r->user),
 		"domain", r->user.right == ADMIN_DOMAIN ? r->user.domain : NULL, "account",
 		is_account, "app_password", v->session.by_app_password, "can_change_password",
 		v->login.has_password && !v->session.by_app_password, "min_password_length",
 		(int)auth_min_password_length(o->auth), "expires", (json_int_t)v->session.expires,
 		"node", (json_int_t)o->node, "version", TIDEMARK_VERSION, "must_enroll",
-		console_must_enroll(r), "by_provider", v->session.by_provider);
+		console_must_enroll(r), "by_provider", v->session.by_provider, "cannot_send",
+		v->session.cannot_send);
 }
 
 void session_get(struct account_routes *a, struct request *r)

@@ -23,6 +23,7 @@
 #include "server/admin/routes/provider_link_routes.h"
 #include "server/admin/routes/rename_routes.h"
 #include "server/admin/routes/role_route.h"
+#include "server/admin/routes/secure_route.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
 #include "server/config/namespaces.h"
@@ -138,6 +139,8 @@ static json_t *locks_json(const struct show *s, const Tm__AccountRow *row)
 		{ "scope", is_blocked || (is_domain && restrictions_has_operator_scope(row)) },
 		{ "name", is_blocked || row->suspended != TM__SUSPENSION__NOT_SUSPENDED ||
 				  !rename_is_possible(p, row) },
+		{ "second-factor", s->user.right == ADMIN_SUPPORT && row->second_factor != NULL &&
+					   !secure_support_may_remove_factor(p->accounts, row) },
 	};
 	json_t *names = NULL;
 

@@ -315,7 +315,8 @@ static const struct named {
 	  "`odd` lists warnings that need attention; read these first. `password` is true if the "
 	  "account has a password. `blocked` is the reason why the account is blocked, or null. "
 	  "`locked` names what the caller cannot change here despite its role: account, access, "
-	  "scope or name. `networks` lists the networks that logins are allowed from; an empty "
+	  "scope, name or second-factor. "
+	  "`networks` lists the networks that logins are allowed from; an empty "
 	  "list allows all networks. `more_sessions` is the number of sessions omitted from "
 	  "`sessions`. `today` covers the time since midnight UTC. `logins`, `failures` (failed "
 	  "logins), `filters` and `changes` (to messages and folders) list recent events, newest "
@@ -617,10 +618,12 @@ static const struct named {
 	  "A session of the web console. `account` is false for a token. `domain` is that of a "
 	  "domain administrator. `app_password` is true if the user signed in with one. With "
 	  "`must_enroll`, the session can only set up a second factor. With `by_provider`, "
-	  "a confirmation from /me/confirmation can replace the current password in requests.",
+	  "a confirmation from /me/confirmation can replace the current password in requests. "
+	  "`cannot_send` is true if the scope of the account or password forbids sending.",
 	  "name*:string role*:" ACCOUNT_ROLES "|read-only domain*:string? account*:boolean "
 	  "app_password*:boolean can_change_password*:boolean min_password_length*:integer "
-	  "expires*:time node*:integer version*:string must_enroll*:boolean by_provider*:boolean" },
+	  "expires*:time node*:integer version*:string must_enroll*:boolean by_provider*:boolean "
+	  "cannot_send*:boolean" },
 	{ "Forwarding",
 	  "`to` is empty if the account does not forward. If the server cannot forward, "
 	  "`available` is false and `why` has the reason. Only an `Account` has `last_failure`.",

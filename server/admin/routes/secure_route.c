@@ -8,6 +8,7 @@
 #include "server/auth/scram.h"
 #include "server/config/config.h"
 #include "server/front/front.h"
+#include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/account.h"
 
@@ -206,6 +207,13 @@ static void extend_audit_text(Tm__AuditEntry *entry, struct arena *a, const char
 static int64_t removable_factor_seconds(const struct account_routes *a)
 {
 	return (int64_t)(front_config(a->front)->console.removable_factor_ms / 1000);
+}
+
+bool secure_support_may_remove_factor(const struct account_routes *a, const Tm__AccountRow *row)
+{
+	int64_t max_age = removable_factor_seconds(a);
+
+	return max_age > 0 && clock_real_seconds() - row->second_factor->created <= max_age;
 }
 
 void secure_account(struct account_routes *a, struct request *r, const char *password,

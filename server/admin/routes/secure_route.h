@@ -11,5 +11,8 @@ void secure_post(struct account_routes *a, struct request *r);
  * NULL, one is generated, unless the account has no local password. */
 void secure_account(struct account_routes *a, struct request *r, const char *password,
 		    bool removes_factor);
+/* Returns whether support may remove the second factor while it secures this account, which has one
+ * and has no role. */
+bool secure_support_may_remove_factor(const struct account_routes *a, const Tm__AccountRow *row);
 
 #endif

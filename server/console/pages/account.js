@@ -11,6 +11,7 @@ import { reportText } from './wording.js';
 
 export const keepDeletedButton = (account, label) =>
   !account.isOwn &&
+  !account.queue &&
   may('manage') &&
   action.mayChange(account, 'access') &&
   rowButton(label, 'keeping deleted messages', () =>

@@ -198,14 +198,18 @@ export async function setKeepDeleted(account, days, current) {
       if (!isShorter) await put(url, body);
     },
   });
+  const { messages = 0, bytes = 0 } = account.folders.find(folder => folder.deleted_mail) ?? {};
   const lost = values?.days
-    ? `that were deleted more than ${counted(values.days, 'day')} ago`
-    : 'in the Deleted mail folder';
+    ? `Those that were deleted more than ${counted(values.days, 'day')} ago`
+    : 'All of them';
   await changed(
     values && isShorter
       ? confirm(
           'Shorten the retention period?',
-          [sentence`The messages of ${account.name} `, lost, ' are removed permanently.'],
+          [
+            sentence`${account.name} has `,
+            `${counted(messages, 'recoverable message')} (${size(bytes)}). ${lost} are removed permanently.`,
+          ],
           'Remove messages',
           () => put(url, values),
         )

@@ -74,8 +74,9 @@ const buttonsField = () =>
     'buttons',
   ];
 
-export function accountAliasesCard({ name }) {
-  const buttons = may('help') && button('New alias', () => create(domainOf(name), [name]));
+export function accountAliasesCard({ name, suspended }) {
+  const buttons =
+    may('help') && !suspended && button('New alias', () => create(domainOf(name), [name]));
   return card(
     'Aliases',
     { about: 'Other addresses that deliver to this account.', buttons },

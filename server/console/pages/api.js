@@ -31,6 +31,8 @@ export const events = new EventTarget();
 
 export const may = permission => PERMISSIONS[permission].includes(session?.role);
 export const isSignedInAs = name => session.account && session.name === name;
+// The scope of the account or of the application password binds the owner, but not staff.
+export const cannotSend = account => account.isOwn && session.cannot_send;
 export const isCustomer = () => ['user', 'domain-admin'].includes(session?.role);
 
 // `notice` explains on the sign-in page why the session has ended.

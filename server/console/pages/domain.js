@@ -32,6 +32,8 @@ const SUSPENDED_MAIL = {
 };
 
 const baseOf = domain => path`domains/${domain.name}`;
+const usageOf = async ({ name }) =>
+  (await get(`usage/domains${query({ domain: name })}`)).domains[0];
 const limitText = (limit, format) => (limit == null ? 'No limit' : format(limit));
 
 const setLimits = domain =>
@@ -105,10 +107,14 @@ async function leave() {
 
 async function deleteDomain(domain) {
   const members = `${counted(domain.accounts, 'account')} and ${counted(domain.aliases, 'alias', 'aliases')}`;
+  const mail = await usageOf(domain).then(
+    ({ messages, storage }) => `${counted(messages, 'message')} (${size(storage)})`,
+    () => 'all of its mail',
+  );
   let result;
   await confirm(
     'Delete this domain?',
-    sentence`${domain.unicode_name} is deleted with ${members}, all of its mail and its tokens. This cannot be undone.`,
+    sentence`${domain.unicode_name} is deleted with ${members}, ${mail} and its tokens. This cannot be undone.`,
     'Delete domain',
     async () => {
       result = await remove(baseOf(domain));
@@ -141,8 +147,8 @@ function usageTiles(domain) {
       content,
     );
   const [storage, messages] = [h('span', '…'), h('span', '…')];
-  get(`usage/domains${query({ domain: domain.name })}`)
-    .then(({ domains: [row] }) => {
+  usageOf(domain)
+    .then(row => {
       fill(storage, size(row.storage));
       fill(messages, number(row.messages));
     })
@@ -214,8 +220,22 @@ function settingsCard(domain) {
   );
 }
 
+// Accounts link to their domain, which may be only in the server's configuration.
+const notAddedPage = name => [
+  heading(name, { back: !session.domain && ['Domains', '#/domains'] }),
+  card('This domain has not been added', {
+    about: 'It has no limits, DKIM keys or certificates until the operator adds it.',
+    buttons:
+      may('operate') &&
+      button('Add domain', () => changed(post('domains', { name }), 'The domain was added.')),
+  }),
+];
+
 export async function domainPage({ name, signal }) {
-  const domain = await get(path`domains/${name}`);
+  const domain = await get(path`domains/${name}`).catch(error => {
+    if (error.status !== 404) throw error;
+  });
+  if (!domain) return notAddedPage(name);
   const title = buttons =>
     heading(domain.unicode_name, {
       back: !session.domain && ['Domains', '#/domains'],
@@ -231,7 +251,9 @@ export async function domainPage({ name, signal }) {
         (isSuspended
           ? button('Resume', () => resume(domain))
           : button('Suspend', () => suspend(domain))),
-      may('help') && button('New account', () => createAccount(domain.name), 'primary'),
+      may('help') &&
+        !isSuspended &&
+        button('New account', () => createAccount(domain.name), 'primary'),
     ]),
     isSuspended &&
       notice(

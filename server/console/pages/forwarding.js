@@ -1,5 +1,5 @@
 // forwarding.js: the sections about the forwarding of an account's mail (account_pages.js).
-import { accountLink, isCustomer, may, put, remove, session } from './api.js';
+import { accountLink, cannotSend, isCustomer, may, put, remove, session } from './api.js';
 import { helpDesk } from './brand.js';
 import { h, sentence } from './dom.js';
 import { parseList, time } from './format.js';
@@ -75,9 +75,7 @@ export function forwardingSection(account) {
   const mayStop = account.mayChange && !session.app_password;
   const maySet =
     mayStop &&
-    (account.isOwn
-      ? account.scope !== 'no-send'
-      : may('manage') && !account.locked?.includes('access'));
+    (account.isOwn ? !cannotSend(account) : may('manage') && !account.locked?.includes('access'));
   const restriction = session.app_password
     ? 'You signed in with an application password. Sign in with your main password to make changes here.'
     : account.isOwn

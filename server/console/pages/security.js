@@ -1,5 +1,16 @@
 // security.js: "Secure this account", and the settings that an intruder may have left.
-import { accountLink, get, isSignedInAs, item, may, post, put, remove, session } from './api.js';
+import {
+  accountLink,
+  cannotSend,
+  get,
+  isSignedInAs,
+  item,
+  may,
+  post,
+  put,
+  remove,
+  session,
+} from './api.js';
 import { h, sentence } from './dom.js';
 import { counted, time } from './format.js';
 import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
@@ -44,9 +55,10 @@ function secureForm(account) {
     !account.isOwn &&
       account.second_factor &&
       may('host') &&
+      !account.locked?.includes('second-factor') &&
       field('remove_second_factor', 'Remove the second factor', {
         type: 'checkbox',
-        hint: `It was set up: ${time(account.second_factor.created)}. Support can remove only a recent one, and only if the operator allows it.`,
+        hint: `It was set up: ${time(account.second_factor.created)}.`,
       }),
   ];
 }
@@ -107,8 +119,22 @@ const removal = (label, subject, consequence, request) =>
     changed(confirm(`${label} ${subject}?`, consequence, label, request), 'The change was saved.'),
   );
 
-const confirmation = (subject, consequence, path) =>
-  !session.app_password && removal('Confirm', subject, consequence, () => remove(path));
+const confirmation = (account, subject, consequence, route) =>
+  !session.app_password &&
+  !account.locked?.includes('access') &&
+  removal('Confirm', subject, consequence, () => remove(account.base + route));
+
+const sendingConfirmation = (account, subject, consequence, name) =>
+  !cannotSend(account) && confirmation(account, subject, consequence, `/pauses/${name}`);
+
+// Any change would end the pause, which a domain administrator may not do during the operator's block.
+export const isVacationLocked = account =>
+  account.locked?.includes('access') && account.paused?.includes('vacation');
+
+export const vacationOffButton = ({ base }) =>
+  removal('Turn off', 'the vacation reply', 'Its text is kept.', () =>
+    put(`${base}/vacation`, { isEnabled: false }),
+  );
 
 // The first cell of a row. The time of a change is unknown if it preceded the upgrade.
 const setting = (name, changedAt, isPaused = false) => [
@@ -138,17 +164,18 @@ const filterRow = (base, filter) => [
   ),
 ];
 
-const filterPauseRow = base => [
+const filterPauseRow = account => [
   setting('Sending by filters', null, true),
   'No filter sends mail or moves it to another account. Filters still sort and delete mail.',
-  confirmation(
+  sendingConfirmation(
+    account,
     'sending by filters',
     'All filters can send mail again, so first delete those that you do not recognize.',
-    `${base}/pauses/filters`,
+    'filters',
   ),
 ];
 
-const shareRow = (base, { id, who, folders, paused_folders: paused = [], changed: changedAt }) => [
+const shareRow = (account, { id, who, folders, paused_folders: paused = [], changed: changedAt }) => [
   setting(sentence`Shared with ${who}`, changedAt, paused.length > 0),
   [
     folders.join(', '),
@@ -157,12 +184,13 @@ const shareRow = (base, { id, who, folders, paused_folders: paused = [], changed
   actions(
     paused.length > 0 &&
       confirmation(
+        account,
         `sharing with ${who}`,
         'They regain access to these folders.',
-        `${base}/share-pauses${item(id)}`,
+        `/share-pauses${item(id)}`,
       ),
     removal('Stop', `sharing with ${who}`, 'They lose access to all of these folders.', () =>
-      remove(`${base}/shares${item(id)}`),
+      remove(`${account.base}/shares${item(id)}`),
     ),
   ),
 ];
@@ -204,28 +232,27 @@ function findings(account, review) {
       sentence`Forwards mail to ${review.forwarding}`,
       actions(
         isUnconfirmed('forwarding') &&
-          confirmation('forwarding', 'New mail is forwarded again.', `${base}/pauses/forwarding`),
-        removal('Stop', 'forwarding', 'New mail stays in this account.', () =>
-          remove(`${base}/forwarding`),
-        ),
+          sendingConfirmation(account, 'forwarding', 'New mail is forwarded again.', 'forwarding'),
+        !session.app_password &&
+          removal('Stop', 'forwarding', 'New mail stays in this account.', () =>
+            remove(`${base}/forwarding`),
+          ),
       ),
     ],
     ...review.filters.map(filter => filterRow(base, filter)),
-    isUnconfirmed('filters') && filterPauseRow(base),
+    isUnconfirmed('filters') && filterPauseRow(account),
     review.vacation && [
       setting('Vacation reply', review.vacation_changed, isUnconfirmed('vacation')),
       h('a', { href: linkTo(account, '/vacation') }, 'Turned on'),
       actions(
         isUnconfirmed('vacation') &&
-          confirmation('the vacation reply', 'It is sent again.', `${base}/pauses/vacation`),
-        removal('Turn off', 'the vacation reply', 'Its text is kept.', () =>
-          put(`${base}/vacation`, { isEnabled: false }),
-        ),
+          sendingConfirmation(account, 'the vacation reply', 'It is sent again.', 'vacation'),
+        !isVacationLocked(account) && vacationOffButton(account),
       ),
     ],
     ...review.identities.map(identity => identityRow(base, identity)),
     ...review.signatures.map(signature => signatureRow(base, signature)),
-    ...review.shares.map(share => shareRow(base, share)),
+    ...review.shares.map(share => shareRow(account, share)),
     ...review.retention.map(period => retentionRow(base, period)),
     review.second_factor && [
       'Second factor',

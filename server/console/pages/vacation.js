@@ -1,11 +1,11 @@
 // vacation.js: the vacation reply. The form has days in the browser's time zone, and the
 // server stores the first moment of the period and the first moment after it.
-import { get, isCustomer, put } from './api.js';
+import { cannotSend, get, isCustomer, put } from './api.js';
 import { helpDesk } from './brand.js';
 import { h } from './dom.js';
 import { field, form } from './forms.js';
 import { changed } from './router.js';
-import { isPaused } from './security.js';
+import { isPaused, isVacationLocked, vacationOffButton } from './security.js';
 import { badge, card, facts, notice } from './widgets.js';
 
 // Returns the local day, as YYYY-MM-DD, of a moment plus some milliseconds.
@@ -86,9 +86,9 @@ function vacationForm(account, vacation) {
 
 export async function vacationSection(account) {
   const vacation = await get(`${account.base}/vacation`);
-  const isMute = account.isOwn && account.scope === 'no-send';
+  const isMute = cannotSend(account);
   return [
-    isMute && notice('info', '', 'This account may not send mail, so it cannot turn the reply on.'),
+    isMute && notice('info', '', 'This login may not send mail, so it cannot turn the reply on.'),
     !vacation.available &&
       notice(
         'warn',
@@ -102,8 +102,14 @@ export async function vacationSection(account) {
       ),
     card(
       'Automatic reply',
-      { about: 'Each sender gets it at most once a week.', buttons: stateOf(account, vacation) },
-      account.mayChange && (vacation.isEnabled || !isMute)
+      {
+        about: 'Each sender gets it at most once a week.',
+        buttons: [
+          stateOf(account, vacation),
+          isMute && vacation.isEnabled && vacationOffButton(account),
+        ],
+      },
+      account.mayChange && !isMute && !isVacationLocked(account)
         ? vacationForm(account, vacation)
         : facts([
             ['Subject', vacation.subject],
