@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from lib.server import ROOT, binary
+from lib.terminals import shown_by
 from tidemark import programs
 from tidemark.machine import Machine
 from tidemark.messages import Trouble, Usage
@@ -186,6 +187,18 @@ def test_a_standby_runs_one_command_at_a_time(tmp_path, monkeypatch):
             command(None)
         with pytest.raises(Trouble, match="is not a standby"):
             command(None)
+
+
+def test_a_resync_states_how_much_it_replaces(tmp_path, monkeypatch):
+    machine = Machine(str(tmp_path))
+    for folder in machine.run, machine.data + "/bulk":
+        os.makedirs(folder)
+    Path(machine.data, "standby").touch()
+    Path(machine.data, "bulk", "1.bulk").write_bytes(bytes(25000))
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    monkeypatch.setattr(standby, "Machine", lambda: machine)
+    shown, _ = shown_by(lambda: standby.resync(SimpleNamespace(yes=False)), "no\n")
+    assert "25 KB on disk" in shown and "nothing was deleted" in shown, shown
 
 
 def test_a_plain_join_explains_a_standbys_token():

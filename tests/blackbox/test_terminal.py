@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.backups import Place, append, expunge
+from lib.backups import SOON, Place, append, expunge, next_second, share_of
 from lib.cold_stores import cold_section, file_store
 from lib.consolec import Console
 from lib.domain_keys import certificate, dkim_key
@@ -364,6 +364,23 @@ def test_marking_a_queue_must_be_confirmed_if_it_destroys_mail(place):
         assert code == 1 and "--yes" in shown and "not a queue" in queue()[0], shown
         assert queue("on", *words, **how)[1] == 0 and "joe is a queue" in queue()[0]
         assert queue("off")[1] == 0
+
+
+@pytest.mark.parametrize("place", [{"extra": "partitions: 1\n"}], indirect=True, ids=[""])
+def test_expiring_backups_must_be_confirmed(place):
+    def backup(*words, **how):
+        return tidemark_in_terminal("backup", "--to", place.vault, *words, "--admin",
+                                    "127.0.0.1:%d" % place.server.ports["admin"], **how)
+
+    for _ in range(2):
+        assert backup("--keep", "1")[1] == 0
+    next_second()
+    shown, code = backup("--keep", SOON, typed="no\n")
+    assert code == 1 and "2 of this node's 2 backups" in shown, shown
+    assert len(share_of(place).times()) == 2
+    for words, how in ((), {"typed": "yes\n"}), (("--yes",), {}), ((), {"stdin": os.devnull}):
+        next_second()
+        assert backup("--keep", SOON, *words, **how)[1] == 0 and len(share_of(place).times()) == 1
 
 
 def test_deleting_a_domain_states_how_much_mail_it_has(server):

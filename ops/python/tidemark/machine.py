@@ -114,6 +114,17 @@ def as_user(name: str, command: list[str]) -> list[str]:
     return ["setpriv", "--reuid", name, "--regid", name, "--clear-groups", *command]
 
 
+def stored_bytes(data: str) -> int:
+    """Returns the size of the mail's files in a data directory, whose server may be running."""
+    total = 0
+    for part in "state", "bulk":
+        for folder, _, names in os.walk(os.path.join(data, part)):
+            for name in names:
+                with suppress(FileNotFoundError):
+                    total += os.path.getsize(os.path.join(folder, name))
+    return total
+
+
 class Machine:
     """All that belongs to it is below `root`, which is another folder in tests only."""
 

@@ -12,14 +12,14 @@ from tidemark.backup.abandoned import forget
 from tidemark.backup.audit import is_audited, lack_text, missing_lines, outdated_partitions
 from tidemark.backup.commands import guarded
 from tidemark.backup.pace import Pace, done_by
-from tidemark.backup.taking import Taken, take
+from tidemark.backup.taking import Taken, share_name, take
 from tidemark.backup.vault import Content, Share, Vault
 from tidemark.backup.words import counted, retention_of, size_text, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin
 from tidemark.migrate.usage import Usage
 from tidemark.messages import Trouble, command_of, complain, say, some
-from tidemark.output import REPORTED, print_result
+from tidemark.output import REPORTED, confirm_deletion, print_result
 from tidemark.progress import Progress
 from tidemark.terminal import clean
 
@@ -40,7 +40,18 @@ def report_losses(t: Taken, keep: float) -> None:
         "backup" % command_of("scrub"))
 
 
-def save(vault: Vault, admin: Admin, keep: float) -> int:
+def expiry_question(vault: Vault, admin: Admin, keep: float) -> str:
+    """The count is an upper limit, because an expired backup stays if later ones lack its mail."""
+    times = vault.share(share_name(admin.get("/cluster"))).times()
+    old = [at for at in times if at < time.time() - keep]
+    if not old:
+        return ""
+    return "Delete up to %d of this node's %s, those until %s?" % (
+        len(old), counted(len(times), "backup", "backups"), time_text(old[-1]))
+
+
+def save(vault: Vault, admin: Admin, keep: float, is_confirmed: bool) -> int:
+    confirm_deletion(is_confirmed or not keep, lambda: expiry_question(vault, admin, keep))
     began = time.monotonic()
     os.nice(NICE)
     t = take(vault, admin, keep, Pace(lambda: done_by(admin)).rest)
@@ -233,4 +244,4 @@ def run(options: Given) -> int:
     if options.force:
         raise Usage("--force needs --forget")
     return check(vault) if options.check else save(vault, Admin(options.admin),
-                                                   retention_of(options.keep))
+                                                   retention_of(options.keep), options.yes)

@@ -34,7 +34,7 @@ from tidemark.backup.unfinished import clear, whole_or_nothing
 from tidemark.backup.unpack import UNCHANGED, Wanted, unpack, unpacked
 from tidemark.backup.vault import BODY_FILES, Damaged, Run, Share, Vaults
 from tidemark.backup.words import size_text, time_text
-from tidemark.machine import data_says
+from tidemark.machine import data_says, stored_bytes
 from tidemark.messages import Trouble, command_of, say
 from tidemark.output import REPORTED, print_result
 from tidemark.progress import Progress
@@ -64,12 +64,6 @@ def give(path: str, owner: tuple[int, int]) -> None:
         os.chown(folder, *owner)
         for name in names:
             os.chown(os.path.join(folder, name), *owner)
-
-
-def size_of(data: str) -> int:
-    """Of what people have there."""
-    return sum(os.path.getsize(os.path.join(folder, name)) for part in ("state", "bulk")
-               for folder, _, names in os.walk(os.path.join(data, part)) for name in names)
 
 
 # ---- which backups ----
@@ -319,7 +313,7 @@ def finish(program: str, work: str, parts: list[Part]) -> None:
 
 def read_back(program: str, work: str) -> tuple[list[Json], list[str]]:
     """Reads each restored message, and returns the unreadable ones and the problems."""
-    with Progress("verifying", size_of(work), size_text) as progress:
+    with Progress("verifying", stored_bytes(work), size_text) as progress:
         findings = checksums.read_all(program, work, progress.add)
     problems = ["not restored: " + line for line in missing_lines(findings.missing)]
     problems += ["the backup lacks the file " + name for name in findings.absent]
@@ -372,7 +366,7 @@ def restore_all(vaults: Vaults, moment: float, options: argparse.Namespace) -> i
                                   parts[0].run, max(merging.reached), work)
         missing, unreadable = read_back(program, work)
         is_retired = is_of_retired_site(program, work)
-        owner, size = owner_of(), size_of(work)
+        owner, size = owner_of(), stored_bytes(work)
         give(work, owner)
         os.chown(path, *owner)
     merging.warn_of_early_ends(parts)

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from tidemark.admin import Json
 from tidemark.backup.abandoned import is_retired
 from tidemark.cli.parser import Given
-from tidemark.machine import Machine, as_user, make_folder, read, write
+from tidemark.machine import Machine, as_user, make_folder, read, stored_bytes, write
 from tidemark.messages import Trouble, Usage, say
 from tidemark.node import jmap
 from tidemark.node.admission import STANDBY_TOKEN
@@ -24,6 +24,7 @@ from tidemark.node.node import Node, Said
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections
 from tidemark.output import REPORTED, confirm_deletion, print_result
 from tidemark.standby.report import moment, unreadable_lines
+from tidemark.terminal import size_text
 from tidemark.valid_access import report_valid_access_of
 
 ADDRESS_FILE = "standby-advertise"
@@ -158,8 +159,9 @@ def promote(given: Given) -> None:
 
 def resync(given: Given) -> None:
     with local_standby() as node:
-        confirm_deletion(given.yes, lambda: "Replace this standby's whole copy, including any mail "
-                                            "that only it still has?")
+        confirm_deletion(given.yes, lambda: (
+            "Replace this standby's whole copy (%s on disk), including any mail that only it still "
+            "has?" % size_text(stored_bytes(node.machine.data))))
         run_stopped(node, "resync")
         node.start()
     say("the standby is copying all partitions again; see `ops/standby status`")
