@@ -140,7 +140,12 @@ static void check_data(struct check *k, const struct config *c)
 	tell_file(k, "data", config_where(c, "data"), &why, &none);
 	(void)encryption_check(c, &why);
 	tell_file(k, "encryption", config_where(c, "encryption"), &why, &none);
-	if (installation_check_place(c, &why) == OK)
+	bool is_restoring = installation_check_restore(c, &why) != OK;
+
+	if (is_restoring)
+		buf_puts(&why, ". Until then, the server does not start");
+	tell_file(k, "data", config_where(c, "data"), &none, &why);
+	if (installation_check_place(c, &why) == OK && !is_restoring)
 		(void)installation_check_start(c, &why);
 	tell_file(k, "installation-record", config_where(c, "installation-record"), &none, &why);
 	g_free(dir);

@@ -350,8 +350,6 @@ static int check(const struct config *c, const char *file)
 
 	(void)config_warn(c, &lines);
 	cold_setup_probe(c, file, &lines);
-	if (installation_check_restore(c, &lines) != OK)
-		buf_puts(&lines, ". Until then, the server does not start\n");
 	log_plain(LOG_LEVEL_ERROR, buf_span(&errors));
 	for (const char *at = lines.at, *end = at + lines.bytes; at < end;) {
 		const char *next = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;

@@ -124,7 +124,7 @@ def test_an_unfinished_restore_is_refused_without_a_record():
         server.refuses("join", "has not finished")
         checked = subprocess.run([binary(), "--config", server.config, "--check"], text=True,
                                  capture_output=True)
-        assert checked.returncode == 0 and "has not finished" in checked.stderr
+        assert checked.returncode == 0 and checked.stderr.count("has not finished") == 1
         server.env["TIDEMARKD_DATA"] = server.data + "/unfinished/"
         assert "has not finished" in refusal(server)
         assert [p.name for p in Path(server.data).rglob("*")] == ["unfinished"]

@@ -15,7 +15,7 @@ from lib.waiting import wait_until
 from loads import STALL_LIMIT, Tally, subjects
 from sites import Site, program
 
-OLD, NEW = 10, 11  # protocols of the release before, and of this one
+OLD, NEW = 11, 12  # protocols of the release before, and of this one
 
 
 @pytest.fixture(scope="module")
@@ -135,8 +135,12 @@ def test_two_commands_make_a_mail_server(make_site, package):
     c = site.connect(1)
     assert c.okay("SELECT INBOX").one("EXISTS").number == 1
     assert "tidemark node restart" in site.install(1, package)
+    site.sh(1, "echo 'limits: {idle-notice: 2m}' >>/etc/tidemark/tidemarkd.yaml")  # a second time
+    assert "was not restarted" in site.sh(1, "tidemark node restart", fails=True)
+    site.sh(1, "sed -i '$d' /etc/tidemark/tidemarkd.yaml && mkdir /var/lib/tidemark/unfinished")
+    assert "has not finished" in site.sh(1, "tidemark node restart", fails=True)
     assert c.okay("NOOP")  # nobody was interrupted
-    site.sh(1, "tidemark node restart")
+    site.sh(1, "rmdir /var/lib/tidemark/unfinished && tidemark node restart")
     assert json.loads(site.sh(1, "tidemark status --quiet").splitlines()[-1])["healthy"]
     assert site.connect(1).okay("SELECT INBOX").one("EXISTS").number == 1
     site.sh(1, "rm -f /usr/sbin/policy-rc.d")  # this system's may forbid to stop services

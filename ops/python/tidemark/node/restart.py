@@ -1,18 +1,22 @@
 """restart.py: ops/node restart: this node leads nothing while it is away."""
 from __future__ import annotations
 
+import os
 import re
 import subprocess
+import sys
 
+from tidemark.backup.unfinished import UNFINISHED
 from tidemark.node.etcd_member import EtcdMember, refresh_configuration
 from tidemark.node.etcd_upgrade import upgrade_etcd
 from tidemark.node.installing import install_tidemarkd, install_units
-from tidemark.machine import Machine
+from tidemark.machine import Machine, as_user
 from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, say
 from tidemark.node.hand_over import HandOver
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
+from tidemark.node.paths import allow_paths
 from tidemark.output import print_sentence
 from tidemark.programs import is_installed
 
@@ -45,6 +49,8 @@ def restart_alone(node: Node, brings_program: bool) -> None:
     if brings_program:
         install_tidemarkd(node.machine)
         install_units(node.services)
+    if node.runs():
+        refuse_failing_start(node)
     say("restarting the server; all clients will have to reconnect")
     node.restart()
 
@@ -63,6 +69,7 @@ def restart_running(node: Node, brings_program: bool) -> None:
     take_program(node, brings_program)
     refuse_older(node)
     refresh_configuration(node.machine)
+    refuse_failing_start(node)
     say("node %d: transferring leadership and restarting" % number)
     with HandOver(node):
         node.restart()
@@ -83,6 +90,28 @@ def take_program(node: Node, brings_program: bool) -> None:
     if brings_program or is_installed():
         install_tidemarkd(node.machine)
         install_units(node.services)
+
+
+def can_start(node: Node) -> bool:
+    """Prints the reason if not. The service runs the same check, but only after the stop."""
+    machine = node.machine
+    if not machine.config.values():
+        return False
+    allow_paths(node.services)  # creates the directories that the check expects
+    done = subprocess.run(
+        as_user("tidemark", [machine.program, "--config", machine.config.path, "--check"]),
+        stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    if done.returncode == 0 and not os.path.exists(os.path.join(machine.data, UNFINISHED)):
+        return True
+    print(done.stderr, end="", file=sys.stderr)
+    return False
+
+
+def refuse_failing_start(node: Node) -> None:
+    if not can_start(node):
+        raise Trouble("the server was not restarted, and keeps running; correct the error above, "
+                      "and repeat the command. To skip this check, run `systemctl restart "
+                      "tidemarkd`")
 
 
 def speaks(machine: Machine) -> int:
