@@ -276,6 +276,11 @@ static bool ask_for_other_service(struct dovecot_auth *d, struct ask *q)
 	return true;
 }
 
+static bool is_temporary_failure(char **fields)
+{
+	return field(fields, "temp") != NULL || has_code(fields, "temp_fail");
+}
+
 /* A failure ends the search, because Dovecot delays each one by seconds. */
 static void take_other_service(struct dovecot_auth *d, struct ask *q, bool is_right, char **fields)
 {
@@ -283,7 +288,7 @@ static void take_other_service(struct dovecot_auth *d, struct ask *q, bool is_ri
 
 	if (is_right && !is_allowed && ask_for_other_service(d, q))
 		return;
-	if (!is_allowed)
+	if (!is_allowed && !is_temporary_failure(fields))
 		record_status(d, q, is_right ? field(fields, "user") : NULL, true);
 	users_answer(d->users, q, USERS_BLOCKED, NULL);
 }
@@ -306,7 +311,7 @@ static void take_fields(struct dovecot_auth *d, struct ask *q, char **fields)
 
 static void take_no(struct dovecot_auth *d, struct ask *q, char **fields)
 {
-	if (d->finds || field(fields, "temp") != NULL || has_code(fields, "temp_fail")) {
+	if (d->finds || is_temporary_failure(fields)) {
 		users_unanswered(d->users, q, false);
 		return;
 	}

@@ -11,7 +11,7 @@ from lib.managesievec import WORKER, Sieve, needs_worker
 from lib.popc import Pop
 from lib.ports import free_ports
 from lib.server import Server
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 from logins import bearer, plain
 
 pytestmark = pytest.mark.tidemark_only
@@ -195,6 +195,12 @@ def test_nologin_for_one_service_is_no_departure(server, dovecot):
     session = plain(server, "una", phone).client
     assert pop3("pw") == pop3(phone) == "-ERR [AUTH] No_POP"
     assert plain(server, "una", "pw").ok and session.cmd("NOOP").ok and not is_departed()
+    os.unlink(dovecot.path("only-imap"))
+    os.symlink("only-imap", dovecot.path("only-imap"))  # Dovecot fails temporarily.
+    let_time_pass(2, "Dovecot checks its files once a second")
+    assert pop3("pw") == "-ERR [AUTH] No_POP"
+    assert session.cmd("NOOP").ok and not is_departed()
+    dovecot.set_users({}, "imap")
     dovecot.set_users({"una": "pw"}, una="nologin=y")
     wait_until(lambda: pop3("pw").startswith("-ERR") and is_departed())
     session.expect_closed()
