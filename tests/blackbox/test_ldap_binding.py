@@ -83,7 +83,9 @@ def test_a_cached_password_does_not_open_the_next_users_account(slapd):
         assert site.log_in(JOE) == "OK"
         slapd.change(user_dn("joe"), "delete")
         slapd.add_user("joanna", mail=JOE, userPassword="hers")
-        account(site, "set-aside", JOE)
+        account(site, "block", JOE)
+        old = account(site, "set-aside", JOE)["name"]
+        assert account(site, "show", old, "--json")["pause_forwarding"]
         assert site.deliver(JOE) == 250
         assert site.log_in(JOE) != "OK" and inbox(site, JOE, "hers")[0] == 1
 

@@ -41,9 +41,8 @@ def set_aside(admin: Admin, name: str, new_name: str | None) -> None:
     elif is_former and not (is_removed(account) or account["blocked"]):
         raise Trouble("%s is a former name of %s; to free it, run tidemark account release"
                       % (name, account["name"]))
-    if not account["blocked"]:
-        admin.text("PUT", page_of(name, "/access"),
-                   {"blocked": SET_ASIDE, "pause_forwarding": True})
+    # An earlier block may not pause the forwarding, or may be one that the domain can lift.
+    admin.text("PUT", page_of(name, "/access"), {"blocked": SET_ASIDE, "pause_forwarding": True})
     if "entry" not in account:
         admin.text("DELETE", page_of(name, "/binding"))
     new = account["name"]
