@@ -1,5 +1,6 @@
 """In a terminal, every command answers in text, and removes nothing that looks like a query.
 Scripts get what they have always got."""
+import argparse
 import ast
 import json
 import os
@@ -21,6 +22,7 @@ from lib.terminals import in_terminal, tidemark_in_terminal
 from tidemark import messages
 from tidemark.account import busy
 from tidemark.cli.table import commands, load
+from tidemark.migrate import here
 
 pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
@@ -443,6 +445,15 @@ def test_commands_find_the_imap_port_of_the_server_at_admin(place, tmp_path):
     assert code == 1 and "Connection refused" in shown and "Errno" not in shown, shown
     assert_text(list(undelete), "recovered 1")
     assert tidemark_in_terminal("scrub", "status", *admin)[1] == 0
+
+
+def test_the_default_imap_port_still_serves_behind_a_port_mapping(server, monkeypatch):
+    mapped = "127.0.0.1:%d" % server.ports["imap"]
+    monkeypatch.setattr(here, "IMAP_DEFAULT", mapped)
+    monkeypatch.setattr(here, "imap_address", lambda *_: "127.0.0.1:%d" % free_ports(1)[0])
+    options = argparse.Namespace(admin="127.0.0.1:%d" % server.ports["admin"], token="",
+                                 insecure=False, server=mapped)
+    assert here.Here(options).server == mapped
 
 
 def test_a_run_of_the_load_generator_is_one_line_of_text(tmp_path, monkeypatch):

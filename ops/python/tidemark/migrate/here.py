@@ -5,6 +5,7 @@ import argparse
 import functools
 import os
 import re
+import socket
 import ssl
 import sys
 from collections.abc import Callable
@@ -25,6 +26,7 @@ from tidemark.terminal import clean
 from tidemark.tls import verifying_context
 
 CONNECT_SECONDS = 30.0
+PROBE_SECONDS = 5.0
 SIEVE_PORT = 4190
 SIEVE_CONNECT_SECONDS = 10.0
 ANSWER_SECONDS = 600.0
@@ -111,6 +113,15 @@ def imap_address(listener: admin.Json | None, admin_at: str) -> str:
                         listener["port"])
 
 
+def is_listening(address: str) -> bool:
+    try:
+        socket.create_connection(split_address(address.removeprefix("imaps://"), 143),
+                                 PROBE_SECONDS).close()
+    except OSError:
+        return False
+    return True
+
+
 class Here:
     """Tidemark, whose admin port opens each account."""
 
@@ -128,7 +139,9 @@ class Here:
             return given
         listener = self.admin.get("/status").get("imap")
         is_usual = listener and listener["port"] == 143 and self.options.admin == admin.usual()
-        return given if is_usual else imap_address(listener, self.options.admin)
+        own = given if is_usual else imap_address(listener, self.options.admin)
+        # A container's port may be reachable only through its mapping to the default.
+        return given if own != given and not is_listening(own) and is_listening(given) else own
 
     def account(self, name: str) -> Tidemark:
         return Tidemark(connect(self.server, self.insecure), name, self.admin.import_secret(name))
