@@ -253,6 +253,7 @@ for module in (init, join, restart):
                  "refuse_older"):
         if hasattr(module, name):
             setattr(module, name, nothing)
+restart.can_start = lambda _: True
 init.give_all_to = nothing
 init.make_tokens = lambda *_: ["token"]
 invitation.read_token = nothing
