@@ -84,6 +84,11 @@ void link_count_drop(struct link *l, enum peer_drop why, node_id peer, uint64_t 
 	peer_drops_count(&l->drops, why, peer, count, l->now_ms);
 }
 
+void link_count_probe(struct link *l, size_t bytes)
+{
+	counter_add(l->probe_bytes, bytes);
+}
+
 /* ---- which sockets are waited for ---- */
 
 static int watch_fd(const struct link *l, int fd, uint32_t events)
@@ -512,6 +517,10 @@ static void link_init_metrics(struct link *l, struct metrics *m)
 		"Frames received from other nodes, including unauthenticated frames, by `lane`.");
 	l->bytes_sent = metrics_counter(m, "tidemark_peer_sent_bytes_total", labels.at,
 					"Bytes of frames sent to other nodes, by `lane`.");
+	l->probe_bytes =
+		metrics_counter(m, "tidemark_peer_probe_bytes_total", labels.at,
+				"Padding of the probes that test the links to other nodes, "
+				"by `lane`. It is part of the bytes sent.");
 	l->bytes_taken = metrics_counter(m, "tidemark_peer_received_bytes_total", labels.at,
 					 "Bytes of frames received from other nodes, by `lane`.");
 	l->handshakes =

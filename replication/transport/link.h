@@ -126,5 +126,7 @@ uint64_t link_now_ms(const struct link *l);
 bool link_is_idle(const struct link *l);
 /* Where the user counts what it drops itself. */
 void link_count_drop(struct link *l, enum peer_drop why, node_id peer, uint64_t count);
+/* Counts the padding of a probe, so that it can be told apart from the cost of real work. */
+void link_count_probe(struct link *l, size_t bytes);
 
 #endif

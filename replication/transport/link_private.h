@@ -66,7 +66,7 @@ struct link {
 	int ready_fd;     /* the door's epoll: LK4 */
 	struct link_filling frame;
 	struct peer_drops drops;
-	struct counter *frames_sent, *frames_taken, *bytes_sent, *bytes_taken;
+	struct counter *frames_sent, *frames_taken, *bytes_sent, *bytes_taken, *probe_bytes;
 	struct counter *handshakes, *redials, *crowds;
 	uint64_t now_ms;
 };

@@ -167,6 +167,8 @@ static void on_outgoing(struct message *message, void *receiver)
 		transport_message_free(m);
 		return;
 	}
+	if (m->kind == TRANSPORT_PROBE)
+		link_count_probe(l->link, m->bytes);
 	struct queue *q = queue_of(l, m->node);
 	m->queued_ms = link_now_ms(l->link);
 	message_list_put(&q->messages, message);

@@ -10,20 +10,16 @@ KEYWORD = "k" * 60
 
 def bytes_per_store(cluster, account, front, sessions):
     """The sessions take turns, so each STORE must report the changes of all other sessions.
-    The median ignores the first rounds' setup, and the lanes' probes of 9,000 bytes."""
+    The median ignores the first rounds' setup."""
     clients = [cluster.connect(front, account, "INBOX") for _ in range(sessions)]
     costs = []
     for number in range(ROUNDS):
         for i, c in enumerate(clients):
-            before = sent_bytes(cluster, account.owner)
+            before = cluster.sent_bytes("control", [account.owner])
             r = c.okay("STORE %d %sFLAGS (\\Flagged)" % (i + 1, "+-"[number % 2]))
             assert number == 0 or len(r.all("FETCH")) == sessions
-            costs.append(sent_bytes(cluster, account.owner) - before)
+            costs.append(cluster.sent_bytes("control", [account.owner]) - before)
     return statistics.median(costs)
-
-
-def sent_bytes(cluster, node):
-    return cluster.admin(node).metrics()['tidemark_peer_sent_bytes_total{lane="control"}']
 
 
 def test_more_sessions_do_not_make_a_store_send_more(cluster):

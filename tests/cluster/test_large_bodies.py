@@ -19,10 +19,6 @@ def total(cluster, name):
     return sum(cluster.admin(n).metrics()[name] for n in cluster.up())
 
 
-def sent_bytes(cluster, lane):
-    return total(cluster, 'tidemark_peer_sent_bytes_total{lane="%s"}' % lane)
-
-
 def bodies(cluster, node, account):
     c = cluster.connect(node, account, select="INBOX")
     return [f["BODY[]"] for _, f in c.okay("FETCH 1:* BODY.PEEK[]").fetches()]
@@ -34,7 +30,7 @@ def test_a_body_crosses_the_network_twice_on_the_bulk_lane(cluster):
     c, seen = cluster.connect(2, a), []
     for _ in range(20):
         def counts():
-            return (sent_bytes(cluster, "control"), sent_bytes(cluster, "bulk"),
+            return (cluster.sent_bytes("control"), cluster.sent_bytes("bulk"),
                     total(cluster, "tidemark_body_syncs_total"))
         before = counts()
         c.okay("APPEND INBOX ", Lit(mail, plus=True))

@@ -10,11 +10,6 @@ STORES = 40
 ROUND_STORES = 10
 
 
-def sent_bytes(cluster):
-    return sum(cluster.admin(n).metrics()['tidemark_peer_sent_bytes_total{lane="control"}']
-               for n in cluster.up())
-
-
 def with_one_message(cluster, node, account):
     c = cluster.connect(node, account, select="INBOX")
     c.okay("APPEND INBOX ", Lit(simple_mail(subject="flags"), plus=True))
@@ -28,13 +23,14 @@ def add_keywords(c):
 
 def test_replication_does_not_repeat_the_configuration(cluster):
     """Two Appends and two Acks with the configuration need over 450 bytes. A busy machine repeats
-    messages, and the lanes' probes are large, so one good round of many short ones is enough."""
+    messages, so one good round of many short ones is enough."""
     c, seen = with_one_message(cluster, 1, cluster.account(owner=1)), []
     while len(seen) < 200 and min(seen, default=1000) > 420:
-        before = sent_bytes(cluster)
+        before = cluster.sent_bytes("control")
         for i in range(ROUND_STORES):
             c.okay("STORE 1 %sFLAGS.SILENT (\\Flagged)" % "+-"[i % 2])
-        seen.append((sent_bytes(cluster) - before) / ROUND_STORES)
+        cost = (cluster.sent_bytes("control") - before) / ROUND_STORES
+        seen.append(cost if cost > 0 else 1000)  # a probe was counted, but not yet sent
     assert min(seen) <= 420, seen
 
 

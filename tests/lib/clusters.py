@@ -269,6 +269,13 @@ class Cluster:
     def admin(self, node):
         return Admin(self.host(node), self.port(node, "admin"), self.nodes[node].get("token"))
 
+    def sent_bytes(self, lane, nodes=None):
+        """Returns what the nodes have sent to their peers, without the padding of probes."""
+        label = '{lane="%s"}' % lane
+        return sum(m["tidemark_peer_sent_bytes_total" + label] -
+                   m["tidemark_peer_probe_bytes_total" + label]
+                   for m in (self.admin(n).metrics() for n in nodes or self.up()))
+
     def signal(self, node, number):
         os.kill(self.nodes[node]["pid"], number)
 

@@ -53,8 +53,11 @@ class Reading:
 
 def counters_of(figures: Figures) -> Amounts:
     names = {f.name for f in figures}
-    return {key: sum(value(figures, name) for name in names if re.fullmatch(pattern, name))
-            for key, pattern in COUNTERS.items()}
+    amounts = {key: sum(value(figures, name) for name in names if re.fullmatch(pattern, name))
+               for key, pattern in COUNTERS.items()}
+    # Probes are too large and rare to be subtracted as a share of the idle consumption.
+    amounts["bytes"] -= value(figures, "tidemark_peer_probe_bytes_total")
+    return amounts
 
 
 def process_cpu_us(pid: int) -> float:
