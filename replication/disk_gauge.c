@@ -1,6 +1,7 @@
 #include "replication/disk_gauge.h"
 
 #include "storage/base/clock.h"
+#include "storage/base/disk_reserve.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -141,7 +142,7 @@ static uint64_t state_figure(const struct db *db, const char *name)
 static void measure_files(const struct db *db, const struct room_figures *room,
 			  struct disk_report *r)
 {
-	uint64_t reserve = MIN(room->total_bytes / ROOM_RESERVE_PART, ROOM_RESERVE_MAX_BYTES);
+	uint64_t reserve = disk_reserve_bytes(room->total_bytes);
 	uint64_t free_bytes = bulk_free_bytes(db->bulk); /* newer than the figure in `room` */
 	struct bulk_totals bulk = bulk_totals(db->bulk);
 	struct indexer_figures index = { 0 };

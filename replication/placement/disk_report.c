@@ -1,6 +1,7 @@
 #include "replication/placement/disk_report.h"
 
 #include "storage/base/bisect.h"
+#include "storage/base/disk_reserve.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
@@ -152,11 +153,9 @@ uint64_t disk_margin_bytes(const struct disk_report *r, enum disk_margin m)
 		[MARGIN_NEEDED] = { 4, 10 },
 		[MARGIN_BALANCE] = { 5, 20 },
 	};
-	uint64_t reserve = r->total_bytes / ROOM_RESERVE_PART;
+	uint64_t reserve = disk_reserve_bytes(r->total_bytes);
 	uint64_t relative = disk_usable_bytes(r) / 100 * margins[m].percent;
 
-	if (reserve > ROOM_RESERVE_MAX_BYTES)
-		reserve = ROOM_RESERVE_MAX_BYTES;
 	return relative > margins[m].reserves * reserve ? relative : margins[m].reserves * reserve;
 }
 

@@ -1,5 +1,6 @@
 #include "storage/kv/room.h"
 
+#include "storage/base/disk_reserve.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 
@@ -162,12 +163,10 @@ static void judge(struct room *r, const struct statvfs *fs, uint64_t owed)
 {
 	uint64_t total = (uint64_t)fs->f_blocks * fs->f_frsize;
 	uint64_t available = (uint64_t)fs->f_bavail * fs->f_frsize;
-	uint64_t reserve = total / ROOM_RESERVE_PART;
+	uint64_t reserve = disk_reserve_bytes(total);
 	bool was = atomic_load(&r->is_short);
 	uint64_t files = files_missing(fs, was);
 
-	if (reserve > ROOM_RESERVE_MAX_BYTES)
-		reserve = ROOM_RESERVE_MAX_BYTES;
 	uint64_t plenty = SCARCE_PARTS * reserve;
 	if (atomic_load(&r->is_scarce))
 		plenty *= 2;
