@@ -11,6 +11,7 @@ from diagnoses import console_problems, problems_from_one_machine, screen
 from lib.waiting import let_time_pass, wait_until
 from observed import (CONFIGURATIONS_MAX, DURATION, LEADERS_MAX, LIMIT, SERVED_SECONDS, Observed,
                       Repeating)
+from tidemark.cluster_state import Cluster, lines
 
 START_SECONDS = 10  # LINK_START_MILLISECONDS
 LOST = "the link between node 1 and node 2 is bad: heartbeats are lost, although another node " \
@@ -58,6 +59,10 @@ def is_led_around_the_link(s):
 
 def replicas(s):
     return [sorted([p["leader"], *p["followers"]]) for p in s["partitions"]]
+
+
+def why_not(cluster, question):
+    return "; ".join(lines(Cluster(cluster.status()).question(question)))
 
 
 def check_diagnosis(cluster, problem):
@@ -133,6 +138,24 @@ def test_the_others_continue_without_a_node_that_loses_packets():
             for other in 2, 3:
                 assert any("between node 1 and node %d is bad" % other in w for w in why), why
         cluster.wait_healthy(LIMIT)
+
+
+@pytest.mark.slow
+def test_a_drain_waits_for_bad_links_and_names_them():
+    """Only node 5 reaches all others."""
+    held = "cannot move yet: node 5 must lead while the links 1-2, 3-4 are bad or on probation"
+    with cut_cluster(5, partitions=5) as cluster:
+        cluster.wait_spread()
+        let_time_pass(START_SECONDS, "the nodes become settled")
+        cluster.net.drop_large("node1", "node2")
+        cluster.net.drop_large("node3", "node4")
+        wait_until(lambda: all(link_states(cluster, node) for node in (1, 2, 3, 4)), LIMIT)
+        cluster.wait_until(lambda s: all(p["leader"] == 5 or 5 not in p["followers"]
+                                         for p in s["partitions"]), LIMIT, "led by node 5")
+        cluster.admin(1).checked("POST", "/cluster/nodes/5", {"state": "draining"})
+        wait_until(lambda: held in why_not(cluster, "off:5"), LIMIT, 0.5)
+        cluster.net.mend()
+        wait_until(lambda: not why_not(cluster, "off:5"), 2 * LIMIT, 0.5)
 
 
 @pytest.mark.slow

@@ -32,7 +32,7 @@ def read(path, endpoints, excused, has_damage=False, upload_seconds=float("inf")
             since_last = before.get((op["c"], op.get("n")), start)
             before[op["c"], op.get("n")] = end
             excuses = [may_err for n, since, until, may_err in excused
-                       if n == node and since_last <= until and end >= since]
+                       if n == node and since_last <= (until or float("inf")) and end >= since]
             if not excuses:
                 longest.append((round(end - start, 3), op["k"], start))
             listed = len(op.get("list") or ()) if has_damage else 0

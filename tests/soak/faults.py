@@ -5,6 +5,7 @@ To add a fault, write its method, and list it in FAMILIES and in the table of lo
 import collections
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -56,7 +57,18 @@ class SoakFaults(faults.Faults):
             return bool(self.not_slow_lately())
         if name == "add-node":
             return count < layout["most_nodes"] and max(self.cluster.nodes_ever) < LAST_NODE
-        return name != "remove-node" or count > layout["nodes"]
+        return name != "remove-node" or count > layout["nodes"] and bool(self.removable())
+
+    def bridges(self):
+        """Returns the nodes that may have to keep leading, because others have more bad links."""
+        links = {name for node in self.cluster.up() for name in self.cluster.admin(node).metrics()
+                 if name.startswith("tidemark_link_state")}
+        penalty = collections.Counter(map(int, re.findall(r"\d+", " ".join(links))))
+        return [node for node in self.cluster.ids()
+                if sum(p > penalty[node] for p in penalty.values()) >= self.site.layout["nodes"]]
+
+    def removable(self):
+        return sorted(set(self.cluster.ids()) - {1, 2, *self.bridges()})
 
     def inflict(self, name):
         self.periods.append(Period(name, time.monotonic(), float("inf")))
@@ -83,7 +95,7 @@ class SoakFaults(faults.Faults):
         self.cluster.add()
 
     def remove_node(self):
-        node = self.rng.choice([n for n in self.cluster.ids() if n > 2])
+        node = self.rng.choice(self.removable())
         self.say("drain and remove node %d" % node)
         self.drain_and_remove(node)
         shutil.rmtree(self.cluster.data(node))
@@ -93,7 +105,7 @@ class SoakFaults(faults.Faults):
         def is_as_planned(status):
             nodes = status.get("placement", {}).get("nodes", [])
             return any(n["id"] == node and n["weight"] == weight for n in nodes) and \
-                not any(n["arriving"] or n["leaving"] for n in nodes)
+                (not any(n["arriving"] or n["leaving"] for n in nodes) or self.bridges())
         node = self.rng.choice(self.cluster.ids())
         admin, size = self.cluster.admin(node), shutil.disk_usage(self.cluster.data(node)).total
         self.say("give node %d a third of its weight, and cancel that" % node)

@@ -12,6 +12,7 @@ state what is wrong; the advice is in health_advice.json.
 """
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any, Optional
 
@@ -396,7 +397,20 @@ class Cluster:
         for p in self.partitions:
             if node in self.holders(p) or node == p.get("learner"):
                 yield "not moved yet", p, "still on node %d" % node
+        yield from (reason for reason in self.held_by_links()
+                    if reason[1] and reason[1]["leader"] == node)
         yield from self.serving()
+
+    def held_by_links(self) -> Iterator[Reason]:
+        """A leader stays, although its substitute is in sync, while all followers have more bad
+        links (G12)."""
+        links = probes.penalized_links(self.probes)
+        penalty = Counter(node for link in links for node in link)
+        for p in self.partitions:
+            if len(self.holders(p)) > self.copies() and \
+                    all(penalty[n] > penalty[p["leader"]] for n in p["followers"]):
+                yield "cannot move yet", p, "node %d must lead while the links %s are bad or on " \
+                    "probation" % (p["leader"], ", ".join("%d-%d" % link for link in links))
 
     def can_spare(self, p: Json, node: int) -> bool:
         """Repeats the leaders' rule for a node that is aside (R24)."""
@@ -419,6 +433,7 @@ class Cluster:
             yield counted(count, "partition", "partitions") + " cannot spare it now", None, ""
 
     def placed(self) -> Iterator[Reason]:
+        yield from self.held_by_links()
         for n, said in sorted(self.said.items()):
             p = said.get("placer", {})
             if p.get("here") and p.get("unfinished"):

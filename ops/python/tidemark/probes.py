@@ -50,6 +50,12 @@ def bad_links(reports: Reports) -> dict[tuple[int, int], Json]:
     return found
 
 
+def penalized_links(reports: Reports) -> list[tuple[int, int]]:
+    """Returns the ends of the links that count against leaders, also of those on probation."""
+    return sorted({(link["nodes"][0], link["nodes"][1]) for report in reports.values()
+                   for link in report.get("links", [])})
+
+
 def link_text(link: Json) -> str:
     return "the link between node %d and node %d is bad: %s" % (*link["nodes"], link["evidence"])
 
