@@ -1,4 +1,5 @@
 """Damages the data of a node, and checks that the cluster has repaired it."""
+import contextlib
 import glob
 import os
 
@@ -56,8 +57,9 @@ def stored(cluster, rng, sizes):
     for n in cluster.ids():
         def has_last_mail():
             write_to_files(cluster.admin(n))
-            return any(mails[-1][-60:-30] in open(path, "rb").read() for kind in KINDS[1:]
-                       for path in files(cluster.data(n), kind))
+            with contextlib.suppress(FileNotFoundError):  # a compaction has replaced it
+                return any(mails[-1][-60:-30] in open(path, "rb").read() for kind in KINDS[1:]
+                           for path in files(cluster.data(n), kind))
         wait_until(has_last_mail)
     return account, mails
 
