@@ -21,7 +21,7 @@ struct disk_report {
 	uint64_t data_bytes;    /* state/, bulk/ and the search index */
 	uint64_t state_bytes;   /* the part of that which a repair copies */
 	uint64_t freeing_bytes; /* the part that deleted copies still occupy */
-	bool was_short;         /* lately, so it gets only replicas that are missing */
+	bool was_short;         /* lately, so it gets no replicas that can wait */
 	unsigned count;
 	struct disk_copy copies[]; /* on the disk, including unused ones; by rising partition */
 };

@@ -352,6 +352,7 @@ static void keep(struct place *a, const struct place_wanted *before)
 enum choice {
 	CHOICE_REGULAR,
 	CHOICE_HOLDER, /* keeps what one of the choices below has given it */
+	CHOICE_DRAIN,  /* was short of space lately (G15), but the operator is waiting */
 	CHOICE_TIGHT,  /* takes the space for a repair */
 	CHOICE_OTHER_ZONE,
 	CHOICE_OTHER_ZONE_TIGHT,
@@ -379,6 +380,15 @@ static bool was_short(const struct place *a, uint32_t spot)
 	return disk != NULL && disk->was_short;
 }
 
+static bool has_draining_member(const struct place *a, unsigned p)
+{
+	for (unsigned i = 0; i < a->in->node_count; i++)
+		if (a->in->nodes[i].state == NODE_DRAINING &&
+		    configuration_has_member(&a->in->configs[p], a->in->nodes[i].id))
+			return true;
+	return false;
+}
+
 static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum choice choice)
 {
 	const struct place_node *n = a->spots[spot].node;
@@ -390,6 +400,9 @@ static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum cho
 	switch (choice) {
 	case CHOICE_REGULAR: return may_sit(a, p, spot) && !may_wait && has_space_for(a, p, spot);
 	case CHOICE_HOLDER: return is_holder && has_space_for(a, p, spot);
+	case CHOICE_DRAIN:
+		return may_wait && may_sit(a, p, spot) && has_space_for(a, p, spot) &&
+		       has_draining_member(a, p);
 	case CHOICE_TIGHT: return may_sit(a, p, spot) && place_fits(a, p, spot, MARGIN_SHORT);
 	case CHOICE_OTHER_ZONE: return has_space_for(a, p, spot);
 	case CHOICE_OTHER_ZONE_TIGHT: return place_fits(a, p, spot, MARGIN_SHORT);

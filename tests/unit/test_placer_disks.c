@@ -583,6 +583,21 @@ START_TEST(a_drain_that_does_not_fit_keeps_all_copies_until_a_disk_grows)
 }
 END_TEST
 
+START_TEST(a_drain_does_not_wait_for_a_disk_that_has_just_got_space)
+{
+	struct site *s = site_new(false, LIST(1000, 1000, 1000, 1000), NULL, 100);
+
+	s->machines[3].foreign = free_of(&s->machines[3]) - GB;
+	pass(s, 30);
+	s->machines[3].foreign = 0;
+	ck_assert_int_eq(wish(s, (struct placer_wish){ { 4 }, .state = NODE_DRAINING }), OK);
+	pass(s, 300);
+	ck_assert_uint_gt(s->machines[3].was_short_seconds, 0);
+	assert_holds(s, LIST(256, 256, 256, 0));
+	site_free(s);
+}
+END_TEST
+
 START_TEST(a_node_returns_to_its_copies_although_nothing_else_would_fit)
 {
 	struct site *s = site_new(true, LIST(100, 100, 100), NULL, 98);
@@ -827,6 +842,7 @@ int main(void)
 	tcase_add_test(c, a_disk_that_fills_slowly_is_relieved_before_it_is_full);
 	tcase_add_test(c, a_new_node_keeps_the_space_for_a_repair);
 	tcase_add_test(c, a_drain_that_does_not_fit_keeps_all_copies_until_a_disk_grows);
+	tcase_add_test(c, a_drain_does_not_wait_for_a_disk_that_has_just_got_space);
 	tcase_add_test(c, a_node_returns_to_its_copies_although_nothing_else_would_fit);
 	tcase_add_test(c, a_missing_copy_may_use_the_space_for_a_repair);
 	tcase_add_test(c, three_nodes_hold_what_the_smallest_does);
