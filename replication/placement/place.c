@@ -328,7 +328,7 @@ static void drop_worst(const struct place *a, unsigned p, struct candidates *c)
 }
 
 /* Where there is a choice, it is made when the loads without it are known. */
-static void keep(struct place *a, const struct place_wanted *before)
+static void keep(struct place *a)
 {
 	for (unsigned turn = 0; turn < 2; turn++)
 		for (unsigned p = 0; p < a->in->partitions; p++) {
@@ -336,7 +336,7 @@ static void keep(struct place *a, const struct place_wanted *before)
 
 			if (a->in->configs[p].version == 0 || seats_taken(a, p) > 0)
 				continue;
-			find_candidates(a, p, &before[p], &c);
+			find_candidates(a, p, &a->before[p], &c);
 			if (turn == 0 && is_too_much(a, &c))
 				continue;
 			while (is_too_much(a, &c))
@@ -351,9 +351,10 @@ static void keep(struct place *a, const struct place_wanted *before)
 /* Where a replica may go, the best first. From CHOICE_TIGHT on, only a copy that is missing. */
 enum choice {
 	CHOICE_REGULAR,
-	CHOICE_HOLDER, /* keeps what one of the choices below has given it */
-	CHOICE_DRAIN,  /* was short of space lately (G15), but the operator is waiting */
-	CHOICE_TIGHT,  /* takes the space for a repair */
+	CHOICE_PLANNED, /* a holder from the previous plan, so that a move in progress continues */
+	CHOICE_HOLDER,  /* keeps what one of the choices below has given it */
+	CHOICE_DRAIN,   /* was short of space lately (G15), but the operator is waiting */
+	CHOICE_TIGHT,   /* takes the space for a repair */
 	CHOICE_OTHER_ZONE,
 	CHOICE_OTHER_ZONE_TIGHT,
 	CHOICE_ALL_SCARCE, /* returns to a partition whose leader is no better off (R4) */
@@ -399,6 +400,8 @@ static bool is_choice(const struct place *a, unsigned p, uint32_t spot, enum cho
 		return false;
 	switch (choice) {
 	case CHOICE_REGULAR: return may_sit(a, p, spot) && !may_wait && has_space_for(a, p, spot);
+	case CHOICE_PLANNED:
+		return is_holder && place_wants(&a->before[p], n->id) && has_space_for(a, p, spot);
 	case CHOICE_HOLDER: return is_holder && has_space_for(a, p, spot);
 	case CHOICE_DRAIN:
 		return may_wait && may_sit(a, p, spot) && has_space_for(a, p, spot) &&
@@ -640,7 +643,8 @@ static void plan_replicas(struct place *a, const struct place_wanted *before)
 		a->zones[z].open = known;
 	start_loads(a, known);
 	replica_sets_init(&a->sets, a->in->partitions);
-	keep(a, before);
+	a->before = before;
+	keep(a);
 	fill(a);
 	shed(a);
 	while (balance_once(a))

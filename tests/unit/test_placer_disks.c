@@ -126,6 +126,8 @@ static void site_send(void *data, node_id leader, partition_id p, const struct p
 	ck_assert_uint_eq(leader.v, c->leader.v);
 	if (step.kind == PLACE_NOTHING)
 		return;
+	if (step.kind == PLACE_TAKE_ON && site_is_full(s, step.node))
+		return; /* as partition_may_give_to() decides */
 	if (step.kind == PLACE_LEAVE_OUT && step.node.v != c->learner.v)
 		ck_assert_msg(c->follower_count == 3, "a replica left before its substitute came");
 	carry_out(c, step);
@@ -776,6 +778,30 @@ START_TEST(a_nearly_full_node_gets_nothing_for_an_outdated_copy)
 }
 END_TEST
 
+static void assert_rests_after_growth(struct site *s, uint64_t mail_gigabytes)
+{
+	pass(s, 200);
+	set_mail(s, mail_gigabytes);
+	pass(s, 5);
+	elect_new_placer(s);
+	settle(s);
+	struct place_forecast *f = forecast(s);
+
+	ck_assert_uint_eq(incomplete(s), f->missing);
+	free(f);
+}
+
+/* Zone b is too small, so zone c has two replicas of some partitions. */
+START_TEST(a_move_within_a_crowded_zone_is_completed)
+{
+	struct site *s = site_new(false, LIST(200, 50, 50, 200, 100, 100), "abcccc", 10);
+
+	s->state_percent = 39;
+	assert_rests_after_growth(s, 77);
+	site_free(s);
+}
+END_TEST
+
 START_TEST(any_disks_come_to_rest)
 {
 	struct test_random r = random_start("any_disks_come_to_rest");
@@ -789,15 +815,7 @@ START_TEST(any_disks_come_to_rest)
 	struct site *s = site_new(random_below(&r, 2) == 0, gigabytes, zones, 10);
 
 	s->state_percent = (unsigned)random_below(&r, 50);
-	pass(s, 200);
-	set_mail(s, 10 + random_below(&r, 200));
-	pass(s, 5);
-	elect_new_placer(s);
-	settle(s);
-	struct place_forecast *f = forecast(s);
-
-	ck_assert_uint_eq(incomplete(s), f->missing);
-	free(f);
+	assert_rests_after_growth(s, 10 + random_below(&r, 200));
 	site_free(s);
 }
 END_TEST
@@ -852,6 +870,7 @@ int main(void)
 	tcase_add_test(c, a_compaction_moves_nothing);
 	tcase_add_test(c, two_short_nodes_do_not_trade_replicas);
 	tcase_add_test(c, a_nearly_full_node_gets_nothing_for_an_outdated_copy);
+	tcase_add_test(c, a_move_within_a_crowded_zone_is_completed);
 	tcase_add_loop_test(c, any_disks_come_to_rest, 0, (int)random_rounds(32));
 	tcase_add_test(c, a_cut_or_foreign_report_is_refused);
 	suite_add_tcase(s, c);
