@@ -238,8 +238,10 @@ void follower_on_append(struct replica *r, const struct replica_message *m, stru
 	log_seq verified = { m->prev.seq.v + m->count };
 
 	if (m->config.version < r->adopted && !mistake_active("lower-version-obeyed")) {
+		/* I4. It names no entry, because the sender may lead the new version too, and would
+		 * take it for the answer to its probe. */
 		if (replica_speaks(r))
-			follower_refuse(r, m->from, m->prev, out); /* I4 */
+			follower_refuse(r, m->from, (struct log_pos){ 0 }, out);
 		return;
 	}
 	if (m->config.version >= r->adopted && !is_addressed(r, m))

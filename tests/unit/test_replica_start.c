@@ -59,6 +59,24 @@ START_TEST(a_stream_reaches_only_a_replica_that_knows_its_version)
 }
 END_TEST
 
+/* R2: the sender may lead the new version too, and probe at the same position. */
+START_TEST(the_refusal_of_an_older_version_names_no_entry)
+{
+	struct scene s;
+	struct replica_message late = { .kind = MESSAGE_APPEND,
+					.from = { 2 },
+					.to = { 1 },
+					.config = config_of(VERSION - 1, 2, 1, 3),
+					.prev = { { 9 }, VERSION - 1 } };
+
+	begin(&s, 2, 1, 3);
+	step(&s, (struct replica_input){ .kind = INPUT_MESSAGE, .message = &late });
+	ck_assert(s.out.send_count == 1 && s.out.sends[0].kind == MESSAGE_REFUSE);
+	ck_assert_uint_eq(s.out.sends[0].config.version, VERSION);
+	ck_assert_uint_eq(s.out.sends[0].prev.seq.v, 0);
+}
+END_TEST
+
 /* R19, R9: the follower may have restarted while the coordinator is away. */
 START_TEST(an_unanswered_append_is_repeated_with_the_configuration)
 {
@@ -480,6 +498,7 @@ int main(void)
 	tcase_add_test(c, a_damaged_leader_takes_no_learners_place);
 	tcase_add_test(c, after_an_accepted_loss_a_copy_that_has_more_begins_anew);
 	tcase_add_test(c, who_starts_with_less_than_a_follower_lets_it_lead);
+	tcase_add_test(c, the_refusal_of_an_older_version_names_no_entry);
 	tcase_add_test(c, a_longer_log_of_an_older_version_is_less);
 	tcase_add_test(c, who_followed_since_its_start_leads_with_less);
 	tcase_add_test(c, a_learner_with_more_leads_if_no_follower_can_know_better);
