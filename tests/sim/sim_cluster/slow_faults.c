@@ -157,7 +157,8 @@ static void check_spared(struct world *w)
 		check_fail(w, "R24", "all members are in one zone");
 	if (f->kind != SLOW_FAULT_AND_RESTARTS && w->etcd.follower_count == 0)
 		check_fail(w, "R24", "one member is left");
-	if (f->kind == SLOW_FAULT_AND_RESTARTS && w->now > f->serves_at &&
+	/* With min_insync 1 the leader continues alone, and the slow node may not catch up. */
+	if (f->kind == SLOW_FAULT_AND_RESTARTS && w->now > f->serves_at && w->min_insync > 1 &&
 	    w->etcd.follower_count == 0)
 		check_fail(w, "R24", "the slow node has not returned");
 	if (w->now > f->rests_at && f->kind != SLOW_FAULT_FLAPS && w->etcd.leader.v == f->node)
