@@ -48,8 +48,7 @@ struct place {
 	struct place_zone *zones;
 	unsigned zone_count;
 	struct place_seat *seats;
-	const struct place_wanted
-		*before; /* the previous plan, until place_leaders() replaces it */
+	const struct place_wanted *before; /* the previous plan, until place_leaders() */
 	/* Spots by replicas. One with a smaller share starts with the difference to the largest. */
 	struct ranking loads;
 	struct replica_sets sets;
