@@ -233,7 +233,8 @@ def test_a_server_that_stops_finishes_and_audits_the_changes_in_flight():
             with stopped_threads(s.process.pid, "loop-"):
                 domain.send(post(b"/domains", name="shop.example"))
                 panel.send(post(b"/tokens", name="panel", rights="all"))
-                assert s.admin.request("GET", "/nothing")[0] == 404  # It queues after them.
+                for _ in range(3):  # These queue after them, but a POST passes the queue twice.
+                    assert s.admin.request("GET", "/nothing")[0] == 404
                 s.signal(signal.SIGTERM)
                 wait_until(lambda: "waiting for changes" in s.log_tail()
                            or select.select([domain.socket], [], [], 0)[0])
