@@ -138,7 +138,14 @@ class Audits:
                 self.tally.count(kind)
 
     def store(self):
-        self.site.command(self.node(), "cold", "check")
+        """The check misses a partition whose leader changes meanwhile, and reports that."""
+        for is_last in False, False, True:
+            try:
+                self.site.command(self.node(), "cold", "check")
+                return
+            except AssertionError as e:
+                if is_last or "the check is INCOMPLETE" not in str(e):
+                    raise
 
     # ---- the protocols
 
