@@ -49,8 +49,11 @@ static void restart_another(struct world *w)
 
 	node_crash(w, n, false);
 	world_event(w, EV_START, length)->from = n->id.v;
-	f->serves_at = w->now + from_seconds(8);
+	f->serves_at = w->now + from_seconds(8 + 2 * (uint64_t)w->snapshot_seconds);
 	f->rests_at = w->now + length + from_seconds(SERVE_SECONDS);
+	/* The leader continues alone, and changes later wait for the slow node's backlog (R7). */
+	if (w->min_insync == 1)
+		f->serves_at = f->rests_at;
 }
 
 static void begin_slowness(struct world *w)
