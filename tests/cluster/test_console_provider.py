@@ -36,6 +36,14 @@ def arrive(site: Site, browser: Browser, rest: str = "#/me/password") -> User:
     return user
 
 
+def test_waiting_continues_in_the_next_page(site, browser):
+    """The other tests rely on this whenever the browser leaves for the provider."""
+    arrive(site, browser)
+    browser.see(BUTTON)
+    browser.until("() => location.protocol === 'about:'"
+                  " || new Promise(() => location.assign('about:blank'))")
+
+
 def test_a_user_without_a_password_sets_up_a_second_factor(site, browser):
     user = arrive(site, browser)
     user.put("", {"password": None})

@@ -7,6 +7,7 @@ import errno
 import fcntl
 import json
 import os
+import re
 import select
 import shutil
 import signal
@@ -18,6 +19,8 @@ import pytest
 
 LIMIT = 60.0  # seconds for what takes less than one
 KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, "Backspace": 8}
+# How Chromium ends a call whose page is replaced by another.
+NAVIGATED = re.compile(r"navigated or closed|context was destroyed|Cannot find .*context")
 # Finds a visible control by its label: in the open dialog, otherwise in the section that has the
 # text `within`, otherwise anywhere.
 FIND = """(label, within) => {
@@ -30,6 +33,10 @@ FIND = """(label, within) => {
     .find(e => e.checkVisibility() && !e.disabled && !e.closest('[aria-busy], .stale')
       && names(e).some(name => name?.trim() === label));
 }"""
+
+
+class Navigated(AssertionError):
+    """The page was replaced during the call."""
 
 
 def hide_network_changes():
@@ -107,6 +114,8 @@ class Browser:
                 self.errors.append(event)
             elif event.get("entry", {}).get("source") == "network":
                 self.network_log.append((event["entry"].get("url"), event["entry"]["text"]))
+        if NAVIGATED.search(message.get("error", {}).get("message", "")):
+            raise Navigated(method, message["error"])
         assert "error" not in message, (method, message["error"])
         return message["result"]
 
@@ -118,9 +127,13 @@ class Browser:
         return result["result"].get("value")
 
     def until(self, function, *arguments):
-        """Waits until the function returns a true value, and returns that value."""
+        """Waits until the function returns a true value, also in a later page, and returns that
+        value."""
+        def attempt():
+            with contextlib.suppress(Navigated):
+                return self.run(function, *arguments)
         end = time.monotonic() + LIMIT
-        while not (value := self.run(function, *arguments)) and value != {}:  # {} is an element
+        while not (value := attempt()) and value != {}:  # {} is an element
             assert not self.errors and time.monotonic() < end, (
                 arguments or function, self.errors, self.text(), self.run("() => location.href"),
                 self.network_log[-5:])
