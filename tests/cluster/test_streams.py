@@ -5,6 +5,7 @@ import pytest
 
 from lib.imapc import Lit
 from lib.mails import simple_mail
+from lib.waiting import wait_until
 
 STORES = 40
 ROUND_STORES = 10
@@ -32,6 +33,14 @@ def test_replication_does_not_repeat_the_configuration(cluster):
         cost = (cluster.sent_bytes("control") - before) / ROUND_STORES
         seen.append(cost if cost > 0 else 1000)  # a probe was counted, but not yet sent
     assert min(seen) <= 420, seen
+
+
+def test_the_padding_of_probes_is_counted_as_part_of_the_bytes_sent(cluster):
+    def counted(name):
+        return cluster.admin(1).metrics()['tidemark_peer_%s_bytes_total{lane="control"}' % name]
+    padding, sent = counted("probe"), counted("sent")
+    wait_until(lambda: (more := counted("probe") - padding) > 3000 and
+               counted("sent") - sent > more)
 
 
 @pytest.mark.slow
