@@ -5,7 +5,6 @@ To add a fault, write its method, and list it in FAMILIES and in the table of lo
 import collections
 import contextlib
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -13,6 +12,7 @@ import time
 
 from lib import faults, slowness
 from sites import LAST_NODE
+from tidemark import probes
 
 FAMILIES = {
     "kill": ["kill", "kill-leader", "stop", "kill-machine", "unmount"],
@@ -61,9 +61,9 @@ class SoakFaults(faults.Faults):
 
     def bridges(self):
         """Returns the nodes that may have to keep leading, because others have more bad links."""
-        links = {name for node in self.cluster.up() for name in self.cluster.admin(node).metrics()
-                 if name.startswith("tidemark_link_state")}
-        penalty = collections.Counter(map(int, re.findall(r"\d+", " ".join(links))))
+        reports = {node: self.cluster.admin(node).checked("GET", "/cluster")["probes"]
+                   for node in self.cluster.up()}
+        penalty = collections.Counter(n for link in probes.penalized_links(reports) for n in link)
         return [node for node in self.cluster.ids()
                 if sum(p > penalty[node] for p in penalty.values()) >= self.site.layout["nodes"]]
 
