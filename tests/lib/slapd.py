@@ -1,4 +1,4 @@
-"""slapd.py: Debian's OpenLDAP server on loopback, and a Tidemark that uses LDAP servers."""
+"""slapd.py: Debian's OpenLDAP server on a local address, and a Tidemark that uses LDAP servers."""
 import glob
 import json
 import os
@@ -65,12 +65,13 @@ def accepts_connections(host: str, port: int) -> bool:
 class Slapd:
     """`names` are the certificate's alternative names; None means that the server has no TLS."""
 
-    def __init__(self, names: Optional[str] = "IP:127.0.0.1") -> None:
+    def __init__(self, names: Optional[str] = "IP:127.0.0.1", host: str = "127.0.0.1") -> None:
+        self.host = host
         self.root = unpacked("slapd", "ldap-utils")
         self.folder = tempfile.mkdtemp(prefix="tidemark-slapd-")
         self.port, tls_port = free_ports(2)
-        self.url = "ldap://127.0.0.1:%d" % self.port
-        self.tls_url = "ldaps://127.0.0.1:%d" % tls_port
+        self.url = "ldap://%s:%d" % (host, self.port)
+        self.tls_url = "ldaps://%s:%d" % (host, tls_port)
         self.urls = self.url + (" " + self.tls_url if names else "")
         self.env = dict(os.environ, LD_LIBRARY_PATH=":".join(glob.glob(self.root + "/usr/lib/*/")))
         tls = ""
@@ -95,7 +96,7 @@ class Slapd:
                 [self.root + "/usr/sbin/slapd", "-d", "stats", "-f", self.folder + "/slapd.conf",
                  "-h", self.urls], env=self.env, stdout=log, stderr=log)
         wait_until(lambda: self.process.poll() is not None
-                   or accepts_connections("127.0.0.1", self.port))
+                   or accepts_connections(self.host, self.port))
         assert self.process.poll() is None, self.log()
 
     def log(self) -> str:

@@ -115,9 +115,9 @@ class Operator(threading.Thread):
         self.ask("POST", "/accounts", {"name": user.name, "password": PASSWORD, "keep_deleted": 1},
                  done=[409])
 
-    def create_queue(self, queue):
-        self.create(queue)
-        self.ask("PUT", "/accounts/%s/queue" % queue.name, {"queue": True})
+    def mark_queue(self, queue):
+        self.ask("PUT", "/accounts/%s/queue" % queue.name,
+                 {"queue": True, "delete_recoverable": True})
 
     def share(self, user):
         self.in_session(user, lambda c: c.okay("SETACL %s %s %s" % (

@@ -22,8 +22,8 @@ from sites import PARTITIONS
 from tally import Wrong, require
 
 AUDITS = ("status", "jobs", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing",
-          "domains", "push", "importing", "backup", "standby", "rescue", "scrub", "store",
-          "retention", "options")
+          "domains", "directory", "turnover", "push", "importing", "backup", "standby", "rescue",
+          "scrub", "store", "retention", "options")
 # These count the evidence that a background job has done something.
 JOBS = {"job index": "tidemark_search_index_messages", "job scrub": "tidemark_scrub_read_bytes",
         "job packing": "tidemark_cold_bytes", "job queue": "tidemark_queue_freed_jobs_total"}
@@ -66,6 +66,7 @@ class Audits:
         self.site, self.model, self.tally = soak.site, soak.model, soak.tally
         self.operator, self.rng, self.users = soak.operator, soak.rng, soak.model.users
         self.postponed, self.queue, self.devices = soak.postponed, soak.queue, {}
+        self.staff = soak.staff
         self.expiring = None  # the user whose Trash has an old message
         self.promoted = None  # the data directory of the standby's latest copy
 
@@ -236,6 +237,14 @@ class Audits:
             return found != expected and "accounts: %s instead of %s" % (found, expected)
         eventually(problem)
 
+    def directory(self):
+        for node in self.site.nodes():
+            self.staff.check(node)
+
+    def turnover(self):
+        self.staff.change()
+        self.directory()
+
     def retention(self):
         def count(c):
             c.okay("EXAMINE Trash")
@@ -289,6 +298,7 @@ class Audits:
         for user in self.users:
             check_rights(server, user)
         self.queue.check(server)
+        self.staff.check(server)
         if server.stop() != 0:
             raise Wrong(server.log_tail())
 

@@ -25,7 +25,7 @@ ADDING = {"imap-append": 6, "lmtp-deliver": 3, "lmtp-retry": 3, "lmtp-filtered":
 REMOVING = {"imap-expunge": 4, "jmap-destroy": 2, "pop3-delete": 2}
 OTHERS = {"imap-fetch": 4, "imap-store": 3, "imap-move": 2, "imap-move-to-shared": 2,
           "imap-recover": 1, "jmap-download": 2, "jmap-update": 2, "pop3-retrieve": 1,
-          "managesieve-put": 2, "mta-requests": 1, "imap-queue": 2}
+          "managesieve-put": 2, "mta-requests": 1, "imap-queue": 2, "ldap-visit": 1}
 REQUESTS = ADDING | REMOVING | OTHERS
 KINDS = ["client " + name for name in REQUESTS] + ["size " + name for name in SIZES]
 MESSAGES = 24  # that an account has on average
@@ -48,7 +48,7 @@ class Client(threading.Thread):
         self.site, self.model, self.faults = soak.site, soak.model, soak.faults
         self.tally, self.is_working, self.user = soak.tally, soak.is_working, user
         self.rng = random.Random("%d %r" % (soak.seed, user))
-        self.postponed, self.queue = soak.postponed, soak.queue
+        self.postponed, self.queue, self.staff = soak.postponed, soak.queue, soak.staff
         self.untried = self.rng.sample(list(REQUESTS), len(REQUESTS))
         self.node = self.imap_session = self.jmap_session = None
         self.connected, self.is_uploading = 0.0, False
@@ -242,6 +242,9 @@ class Client(threading.Thread):
     def imap_queue(self):
         self.is_uploading = True
         self.queue.work(self.node)
+
+    def ldap_visit(self):
+        self.rng.choice(self.staff.employees).visit(self.node)
 
     # ---- LMTP
 

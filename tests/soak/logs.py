@@ -28,6 +28,7 @@ JUSTIFIED = {
     # An outage can lose an entry, and a removed node is cut off too (docs/security.md).
     "the audit log may lack an entry": NODE_ABSENT + ETCD_ABSENT + ["remove-node"],
     "a push service did not accept a message": FAMILIES["pause"] + ["starve"],
+    "no answer from an LDAP server": FAMILIES["pause"] + ["starve"],
     "etcd is unreachable": ETCD_ABSENT,
     "an etcd member does not answer": ETCD_ABSENT,
     "the object store does not answer": STORE,
@@ -40,9 +41,6 @@ JUSTIFIED = {
     "retained-log is exceeded; the standby": NODE_ABSENT + ["cut-standby", "pause-standby"],
     "retained-log is exceeded; an absent node": NODE_ABSENT,
 }
-# The last release logs two of these whenever a node starts or ends. The third asks for `finalize`.
-UNTIL_FINALIZED = ("dropped messages between nodes", "cannot read a cold body",
-                   "a rollback of the main site may go unnoticed")
 AFTERMATH_SECONDS = 15  # A server may notice a fault only when a timeout ends.
 VERDICT_SECONDS = 30  # A node that restarts in this time learns of a bad link from its other end.
 # Under a sanitizer, a node's first TLS handshakes with etcd take about 0.1 s of CPU time. While the
@@ -50,12 +48,13 @@ VERDICT_SECONDS = 30  # A node that restarts in this time learns of a bad link f
 # The log does not tell a handshake from a request, so any timeout passes until the node is ready.
 START_BEGINS, START_ENDS = 'msg="listening" service=imap ', 'msg="ready"'
 ETCD_TIMEOUT = re.compile(r'msg="etcd is unreachable;.*: Timeout was reached"$')
+NEWCOMER = re.compile(r'the accounts and the LDAP directory disagree;.*" why=(\S+)$')
 LINE = re.compile(r'ts=(\S+)Z level=(?:warn|error) msg="?(.*)')
 
 
 class Logs:
-    def __init__(self, site, faults):
-        self.site, self.faults = site, faults
+    def __init__(self, site, faults, staff):
+        self.site, self.faults, self.staff = site, faults, staff
         self.offsets = {}
         self.starting = set()  # names of servers
 
@@ -67,13 +66,12 @@ class Logs:
         return text.decode(errors="replace").splitlines()
 
     def is_justified(self, timestamp, message):
+        if found := NEWCOMER.match(message):
+            return found[1] in self.staff.reused
         at = datetime.datetime.fromisoformat(timestamp + "+00:00").timestamp()
         at += time.monotonic() - time.time()
         seconds = AFTERMATH_SECONDS + VERDICT_SECONDS * message.startswith(BAD_LINK)
         recent = self.faults.between(at - seconds, at)
-        if self.site.release and "finalize" not in self.faults.between(0, at) and \
-                message.startswith(UNTIL_FINALIZED):
-            return True
         return any(message.startswith(text) and recent & set(names)
                    for text, names in JUSTIFIED.items())
 

@@ -12,6 +12,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+from pathlib import Path
 
 from lib import compressed, nets, slowness
 from lib.cold_stores import S3Mock
@@ -19,6 +20,7 @@ from lib.clusters import Cluster
 from lib.ports import free_ports
 from lib.push_service import PushService
 from lib.server import ROOT, Server, binary, certificates, issue
+from lib.slapd import BASE, SERVICE, Slapd
 from lib.standbys import Link, Site as Standby
 
 LAYOUTS = {"cluster": dict(nodes=3, most_nodes=5, etcd=1, min_insync=2),
@@ -32,6 +34,7 @@ LISTENERS = {"pop3s": "POP3S_LISTEN", "sieve": "MANAGESIEVE_LISTEN", "standby": 
              "sasl": "MTA_SASL", "lookup": "MTA_LOOKUP", "policy": "MTA_POLICY"}
 # Small caches are full early, so that further growth is a leak.
 MEMORY = {"pages": "2M", "block-cache": "4M"}
+NEW_OPTIONS = "TIDEMARKD_LDAP_REREAD_INTERVAL=2s"  # which the last release lacks
 COMMAND_LIMIT = 300
 
 
@@ -105,6 +108,11 @@ class Site(contextlib.ExitStack):
         self.store = self.enter_context(S3Mock(self.dir, tls, self.host))
         self.push = PushService(tls, self.host)
         self.callback(self.push.close)
+        self.slapd = Slapd("IP:" + self.host, self.host)
+        self.callback(self.slapd.remove)
+        self.ldap_secret = Path(self.dir, "ldap.secret")
+        self.ldap_secret.write_text("service\n")
+        self.ldap_secret.chmod(0o600)
 
     def cold(self, **more):
         store = {**self.store.store, "ca": self.certificate + "/ca.pem"}
@@ -115,6 +123,9 @@ class Site(contextlib.ExitStack):
     def sections(self):
         return {
             "auth": {"plaintext-on-loopback": True, "iterations": 4096},
+            "users": {"create-accounts": True, "follow-userdb": True, "cache": "1s"},
+            "ldap": {"servers": [self.slapd.url], "ca": self.certificate + "/ca.pem",
+                     "base": BASE, "bind-dn": SERVICE, "password-file": str(self.ldap_secret)},
             "memory": MEMORY,
             "cold": self.cold(),
             "sieve": {"enabled": True},
@@ -141,7 +152,8 @@ class Site(contextlib.ExitStack):
                 node, shlex.quote(self.program_of(node)), " ".join(
                     "TIDEMARKD_%s=%s:%d" % (LISTENERS[name], host, port)
                     for name, port in self.ports_of(node).items())))
-        lines += ["esac", 'case "$program $2" in', shlex.quote(binary() + " ") +
+        lines += ["esac", '[ "$program" = %s ] && export ' % shlex.quote(binary()) + NEW_OPTIONS,
+                  'case "$2" in',
                   '*/node*/*.yaml) export TIDEMARKD_INSTALLATION_RECORD="$2.record" ;;']
         path = os.path.join(self.dir, "tidemarkd")
         with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT, 0o755), "w") as f:
@@ -162,9 +174,8 @@ class Site(contextlib.ExitStack):
         self.callback(self.standby.remove)
         self.standby.env.pop("TIDEMARK_STANDBY_MILLISECONDS")
         self.standby.env.update(compressed.OFTEN)
-        self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold()})
-        if not self.release:
-            self.standby.extra += yaml({"installation-record": self.standby.path("installation")})
+        self.standby.extra += yaml({"memory": MEMORY, "cold": self.cold(),
+                                    "installation-record": self.standby.path("installation")})
         self.standby.write_config()
         os.chmod(self.standby.data, 0o700)
         self.standby.join(self.nodes()[0].admin, self.links).start()

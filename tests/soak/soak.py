@@ -21,6 +21,7 @@ from logs import Logs
 from model import Model
 from queues import Queue
 from sites import LAYOUTS, UPLOAD_SECONDS, Site
+from staff import Staff
 from tally import Tally
 
 USERS = 5
@@ -36,6 +37,7 @@ class Soak:
     def __init__(self, options, site, tally):
         self.options, self.seed, self.site, self.tally = options, options.seed, site, tally
         self.rng, self.model, self.queue = random.Random(options.seed), Model(USERS), Queue()
+        self.staff = Staff(site, self.rng)
         self.is_working = threading.Event()  # The clients and the operator wait in a pause.
         self.is_long = is_long = options.seconds >= LONG_SECONDS
         self.faults = SoakFaults(site, random.Random("%d faults" % self.seed), tally.say,
@@ -50,7 +52,7 @@ class Soak:
         self.end = tally.begun + options.seconds
         self.operator = actions.Operator(self)
         self.clients = [clients.Client(self, user) for user in self.model.users]
-        self.audits, self.logs = audits.Audits(self), Logs(site, self.faults)
+        self.audits, self.logs = audits.Audits(self), Logs(site, self.faults, self.staff)
         self.resources = resources.Resources(site, tally)
 
     def work_of_rounds(self):
@@ -72,6 +74,8 @@ class Soak:
 
     def run(self):
         self.operator.set_up()
+        self.operator.create(self.queue)
+        self.staff.set_up()
         for thread in self.clients + [self.operator]:
             thread.start()
         if self.options.upgrade:
@@ -80,7 +84,7 @@ class Soak:
             self.end = time.monotonic() + self.options.seconds
         if self.tally.must_stop():
             return
-        self.operator.create_queue(self.queue)
+        self.operator.mark_queue(self.queue)
         self.audits.push()
         self.operator.start_erasure()
         least, most = ROUND_SECONDS

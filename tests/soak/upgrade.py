@@ -8,27 +8,27 @@ import os
 import subprocess
 
 import sessions
-from audits import AUDITS, eventually, read_folders
+from audits import eventually, read_folders
 from lib import compressed, history
 from lib.bitflips import bodies
-from lib.compressed import CONVERTED
 from lib.imapc import Lit
 from model import LOCAL_DATE, User
 from sites import COMMAND_LIMIT, PARTITIONS
 from tally import require
 
-RELEASE = "e024e4f1"
+RELEASE = "3a0a9e2e"
 ROUND_SECONDS = 20
-STEPS = ("old-backup", "conversion", "old-restore", "compression")
+STEPS = ("old-backup", "old-compression", "old-restore", "compression")
 KINDS = ["upgrade " + name for name in STEPS] + [
     "fault " + name for name in ("upgrade-standby", "upgrade-node", "finalize")]
-EARLY_AUDITS = ("status", "imap", "jmap", "pop3", "search", "quota", "managesieve", "sharing",
-                "domains", "scrub")
 # This work needs the new release, or would add its backups to those of the old one.
-LATE_KINDS = {"client lmtp-retry", "client imap-queue", "action delete-and-restore",
-              "action restore-domain",
-              *("audit " + name for name in AUDITS if name not in EARLY_AUDITS)}
+LATE_KINDS = {"action delete-and-restore", "action restore-domain",
+              *("audit " + name for name in ("jobs", "turnover", "backup", "standby", "rescue"))}
 ARCHIVED_MESSAGES, ARCHIVED_BYTES = 4, 300_000
+
+
+def uncompressed(folders):
+    return [data for data in folders if not compressed.bytes_in(data, "bulk/*.zst")]
 
 
 class Upgrade:
@@ -36,20 +36,16 @@ class Upgrade:
         self.soak, self.site, self.tally = soak, soak.site, soak.tally
         self.archives = {}  # the large messages of accounts that no client changes
         self.backed_up = {}  # the contents of the users, with the names that they had then
-        self.with_blobs = None  # the node that has large bodies in state/
 
     def run(self):
         self.fill_archives()
-        self.play("add-node")  # The old release writes the bodies of a snapshot into state/.
-        self.with_blobs = max(self.site.cluster.ids())
+        self.play("add-node")
         self.check("old-backup")
+        self.check("old-compression")
         self.play("upgrade-standby")
         for _ in self.site.cluster.ids():
             self.play("upgrade-node", "kill-leader")
-        require(self.tally.must_stop() or self.blob_bytes() > ARCHIVED_MESSAGES * ARCHIVED_BYTES,
-                "node %d has nothing to convert", self.with_blobs)
         self.play("finalize", "kill", "kill-standby")
-        self.check("conversion")
         self.check("old-restore")
         self.check("compression")
 
@@ -80,9 +76,6 @@ class Upgrade:
             with sessions.imap(server, user) as c:
                 require(bodies(c) == mails, "the mail of %s has changed", user.name)
 
-    def blob_bytes(self):
-        return compressed.bytes_in(self.site.cluster.data(self.with_blobs), "state/*.blob")
-
     def old_backup(self):
         """Uses the old release's commands too."""
         tools = self.site.new_folder("release")
@@ -95,10 +88,10 @@ class Upgrade:
         for user in map(copy.copy, self.soak.model.users):
             self.backed_up[user] = read_folders(self.soak.audits.node(), user)
 
-    def conversion(self):
-        eventually(lambda: CONVERTED not in self.site.cluster.log(self.with_blobs) and
-                   "node %d has %d bytes in blob files" % (self.with_blobs, self.blob_bytes()))
-        require(self.blob_bytes() < ARCHIVED_BYTES * ARCHIVED_MESSAGES, "state/ has not shrunk")
+    def old_compression(self):
+        """A release build has no hook to hasten this, but it compresses a snapshot soon."""
+        cluster = self.site.cluster
+        eventually(lambda: uncompressed([cluster.data(max(cluster.ids()))]))
 
     def old_restore(self):
         server = self.site.clone("restored")
@@ -112,11 +105,9 @@ class Upgrade:
 
     def compression(self):
         """The log keeps the landing files until the next backup."""
-        def uncompressed():
-            cluster = self.site.cluster
-            folders = [*map(cluster.data, cluster.ids()), self.site.standby.data]
-            return [data for data in folders if not compressed.bytes_in(data, "bulk/*.zst")]
+        cluster = self.site.cluster
         self.soak.operator.back_up()
-        eventually(uncompressed)
+        eventually(lambda: uncompressed([*map(cluster.data, cluster.ids()),
+                                         self.site.standby.data]))
         for node in self.site.nodes():
             self.check_archives(node)
