@@ -119,7 +119,8 @@ static inline uint64_t arriving_at(const struct site *s, node_id node)
 	return sum;
 }
 
-static inline void site_send(void *data, node_id leader, partition_id p, const struct place_order *o)
+static inline void site_send(void *data, node_id leader, partition_id p,
+			     const struct place_order *o)
 {
 	struct site *s = data;
 	struct configuration *c = &s->configs[p.v];
@@ -313,7 +314,7 @@ static inline void set_mail(struct site *s, uint64_t gigabytes)
 
 /* `gigabytes` ends with 0. `zones` has a letter for each node, or is NULL. */
 static inline struct site *site_new(bool by_size, const unsigned *gigabytes, const char *zones,
-			     uint64_t mail_gigabytes)
+				    uint64_t mail_gigabytes)
 {
 	struct site *s = calloc(1, sizeof(*s));
 
