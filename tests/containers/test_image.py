@@ -49,7 +49,7 @@ def test_the_defaults_are_those_of_node_init(tmp_path):
         assert option.upper().replace("-", "_") + "=true" in from_manual(">>.env")
     with open(ROOT + "/ops/containers/options.env") as f:  # A new image must not change these.
         variables = f.read().splitlines()
-    for section in "memory", "scrub":
+    for section in "memory", "scrub", "search":
         for option, value in wanted.pop(section).items():
             name = "%s_%s" % (section, option.replace("-", "_"))
             assert "TIDEMARKD_%s=%s" % (name.upper(), value) in variables
