@@ -25,8 +25,11 @@ TOLERANCES = {"memory": (0.1, 8, 150), "threads": (0.05, 3, 30), "descriptors": 
 STEADY = 12
 # The faults add and remove nodes, so a node's count omits what the links to its peers should take.
 DESCRIPTORS_PER_PEER = 20
-# A sanitizer retains freed memory.
-KINDS = ["resource " + name for name in TOLERANCES if name != "memory" or not is_sanitized()]
+
+
+def kinds():
+    """A sanitizer retains freed memory."""
+    return ["resource " + name for name in TOLERANCES if name != "memory" or not is_sanitized()]
 
 
 def disk_usage(folder):
@@ -100,7 +103,7 @@ class Resources:
                 server, dict(thread_names(pid) - self.first_threads[server])))
         for (server, name), series in self.series.items():
             print("%s %s: %s" % (server, name, " ".join(map(str, series))))
-            if len(series) < 2 or "resource " + name not in KINDS:
+            if len(series) < 2 or "resource " + name not in kinds():
                 continue
             with self.tally.checking("resource " + name):
                 grown, allowed = growth(name, series)

@@ -70,7 +70,7 @@ class Soak:
             always += ["action erase", "action forget-backups"]
         if self.options.upgrade:
             always += upgrade.KINDS
-        return always + resources.KINDS + audits.KINDS + self.work_of_rounds()
+        return always + resources.kinds() + audits.KINDS + self.work_of_rounds()
 
     def run(self):
         self.operator.set_up()
