@@ -54,7 +54,7 @@ static const struct refusal
 			 "the account's partition is unavailable" },
 	no_server = { RESOLVER_UNAVAILABLE, "451 4.3.0",
 		      "temporary lookup failure, try again later",
-		      "the external authentication server did not answer" },
+		      "the external authentication server gave no reliable answer" },
 	replaced = { RESOLVER_REFUSED, "450 4.2.1", "the account is not ready, try again later",
 		     "the address is that of a new user, and a former user's account has it" },
 	disabled = { RESOLVER_REFUSED, "550 5.2.1", "account disabled", "the account is disabled" },
