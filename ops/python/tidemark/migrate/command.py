@@ -215,7 +215,8 @@ class Importing:
                 raise Usage("%s and %s are the same account in Tidemark; use --list to import one "
                             "of them under another name" % (other, a.name))
         if missing and (self.options.check or not self.options.create):
-            raise Usage("%s: no such account in Tidemark; use --create to create missing accounts"
+            raise Usage("%s: no such account in Tidemark; use --create to create missing accounts, "
+                        "or `tidemark account import` if their passwords stay in LDAP"
                         % ", ".join(a.name for a in missing[:5]))
         return missing
 
