@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from lib import imapc
+from lib import history, imapc
 from lib.backups import Place, append, mails, next_second, share_of, take_copy
 from lib.consolec import Console
 from lib.ports import free_ports
@@ -435,3 +435,21 @@ def test_the_result_allows_only_what_both_rows_allow(old, later, result):
     for apply in revocations.ROW_RULES.values():
         list(apply(row, {**plain, **later}))
     assert row == {**plain, **old, **result}
+
+
+@pytest.mark.slow
+def test_a_checkout_restores_for_an_older_program(monkeypatch):
+    """A rollback in a source checkout replaces the program, but not the commands."""
+    monkeypatch.setenv("TIDEMARKD", history.program("3a0a9e2e", "debug"))
+    site = Site()
+    try:
+        site.imap(ANN, "CREATE Shared", "SETACL Shared %s lr" % BOB)
+        site.backup()
+        said, _ = site.restore_server()
+        assert "even if they were revoked later" in said
+        assert site.acl("Shared") == {BOB}
+        site.ask("DELETE", PAGE)
+        assert "older than this command" in site.ops("restore", ANN, "--into", code=1)[0]
+    finally:
+        site.server.kill()
+        site.server.remove()

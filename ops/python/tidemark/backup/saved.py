@@ -121,7 +121,11 @@ def json_lines(command: list[str]) -> Iterator[Json]:
 def settings_in(program: str, data: str) -> Iterator[Json]:
     """Yields the lines for a data directory on which no server runs."""
     with configured(data) as config:
-        yield from json_lines([program, "--config", config, "--get-settings"])
+        for line in json_lines([program, "--config", config, "--get-settings"]):
+            if any("id" not in folder for folder in line.get("folders", {}).values()):
+                raise Trouble("%s is older than this command, which cannot use its settings. Use "
+                              "the commands of the program's release" % program)
+            yield line
 
 
 def read_partitions(program: str, wanted: Wanted, selection: Selection) -> list[Partition]:
