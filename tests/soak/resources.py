@@ -101,9 +101,10 @@ class Resources:
         for server, pid in self.pids.items():
             print("%s started the threads: %s" % (
                 server, dict(thread_names(pid) - self.first_threads[server])))
+        checked = kinds()
         for (server, name), series in self.series.items():
             print("%s %s: %s" % (server, name, " ".join(map(str, series))))
-            if len(series) < 2 or "resource " + name not in kinds():
+            if len(series) < 2 or "resource " + name not in checked:
                 continue
             with self.tally.checking("resource " + name):
                 grown, allowed = growth(name, series)
