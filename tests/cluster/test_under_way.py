@@ -47,11 +47,12 @@ def copies_come(reader, data):
         count += 1
         line = reader.read_line()
         if line.startswith(b"z "):
-            assert line.startswith(b"z OK [EXPUNGEISSUED]"), line
+            assert line.startswith(b"z OK [EXPUNGEISSUED]"), (count, line)
             return count
 
 
 def test_the_leader_dies_in_the_middle(cluster):
+    cluster.wait_spread()  # otherwise a node that an earlier test killed can take the lead back
     a = cluster.account()
     x, y = cluster.others(a.owner)
     data = random.Random(1).randbytes(ATTACHMENT_BYTES)
@@ -77,6 +78,8 @@ def test_the_leader_dies_in_the_middle(cluster):
     c.okay("EXPUNGE")
     begin(replacer, "z REPLACE 2 INBOX {%d}\r\n" % len(new))
 
+    if cluster.owner(a.name) != a.owner:
+        pytest.skip("the leader stalled, and was replaced before the fault")
     cluster.kill(a.owner)
     assert end(maker, "middle URL /Large/;UID=1/;SECTION=1)\r\n").startswith(b"z OK [APPENDUID ")
     assert end(replacer, new + b"\r\n").startswith(b"z OK")
