@@ -78,6 +78,18 @@ def test_a_new_employee_does_not_get_the_leavers_account(slapd, oauth, users):
         assert accounts[old]["blocked"] and "blocked" not in accounts[ANN]
 
 
+def test_a_name_can_be_set_aside_several_times_in_a_day(slapd):
+    with LdapSite([slapd.url]) as site:
+        names = []
+        for leaver, successor in (("joe", "joanna"), ("joanna", "joel"), ("joel", "joey")):
+            greet(site, JOE)
+            slapd.change(user_dn(leaver), "delete")
+            slapd.add_user(successor, mail=JOE)
+            names.append(account(site, "set-aside", JOE)["name"])
+        assert len(set(names)) == 3
+        assert [site.accounts()[name]["messages"] for name in names] == [1, 1, 1]
+
+
 def test_a_cached_password_does_not_open_the_next_users_account(slapd):
     with LdapSite([slapd.url], {"cache": "1h"}) as site:
         assert site.log_in(JOE) == "OK"

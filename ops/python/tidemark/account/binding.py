@@ -10,6 +10,7 @@ from tidemark.output import confirm_deletion, print_result
 from tidemark.terminal import clean
 
 SET_ASIDE = "This account has been set aside"
+NAMES_ASIDE_MAX = 50
 
 
 def page_of(name: str, below: str = "") -> str:
@@ -32,6 +33,27 @@ def print_names(key: str, names: list[str], sentence: str, more: Json) -> None:
     print_result({key: names, **more}, lambda *_: lines)
 
 
+def names_aside(name: str) -> list[str]:
+    """One address can be set aside several times in a day."""
+    local, at, domain = name.rpartition("@") if "@" in name else (name, "", "")
+    first = local + time.strftime(".left-%Y%m%d")
+    numbered = ("%s-%d" % (first, n) for n in range(2, NAMES_ASIDE_MAX + 1))
+    return [new + at + domain for new in (first, *numbered)]
+
+
+def rename_to_first_free(admin: Admin, name: str, new_names: list[str]) -> str:
+    def rename(new: str) -> str:
+        return str(admin.post(page_of(name, "/rename"), {"name": new})["name"])
+
+    for new in new_names[:-1]:
+        try:
+            return rename(new)
+        except Refused as e:
+            if e.status != 409:
+                raise
+    return rename(new_names[-1])
+
+
 def set_aside(admin: Admin, name: str, new_name: str | None) -> None:
     """The name leads to the account until the last step, so a repeated run finishes the work."""
     account, old = admin.get(page_of(name)), normal_name(name)
@@ -48,9 +70,7 @@ def set_aside(admin: Admin, name: str, new_name: str | None) -> None:
     new = account["name"]
     if not is_former:
         old = account["name"]
-        local, at, domain = old.rpartition("@") if "@" in old else (old, "", "")
-        new = admin.post(page_of(name, "/rename"), {
-            "name": new_name or local + time.strftime(".left-%Y%m%d") + at + domain})["name"]
+        new = rename_to_first_free(admin, name, [new_name] if new_name else names_aside(old))
     admin.text("DELETE", "/former-names/" + path_part(old))
     print_result({"name": new, "from": old, "done": "set aside"},
                  "Blocked the account, and renamed it to %s. The name %s is free." % (new, old))

@@ -136,8 +136,9 @@ COMMAND = Command(
           (Word("OLD", "name", "the former name", options.nonempty),), json=DONE % "released"),
      Verb("set-aside", "free a former user's name for a new user",
           "account.verbs:Account.set_aside",
-          """Blocks an account, renames it to NEW (by default with .left-DATE), and releases its
-          name. Its mail stays. An account is refused while its LDAP entry exists.""",
+          """Blocks an account, renames it to NEW (by default with .left-DATE, and a number if that
+          name is taken), and releases its name. Its mail stays. An account is refused while its
+          LDAP entry exists.""",
           (NAME, Word("NEW", "new_name", "", options.nonempty)), (REVOKE_TOKENS,),
           json='Prints {"name":NEW,"from":NAME,"done":"set aside"}.'),
      Verb("rebind", "bind an account to a recreated LDAP entry", "account.verbs:Account.rebind",
