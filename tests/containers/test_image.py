@@ -10,7 +10,7 @@ from tidemark.configuration import Configuration
 
 def test_the_image_runs_without_privileges_and_keeps_its_data(engine):
     def start():
-        command = from_manual("podman run -d").splitlines()[1]
+        command = from_manual("podman run -d").partition("\n")[2]
         engine.run("sh", "-c", command.replace(" -d ", " -d --name node --cap-drop all "))
         eventually(lambda: engine.is_healthy("node"))
 
