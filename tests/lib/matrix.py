@@ -30,7 +30,7 @@ WAIT_LIMIT = 20.0  # two on a busy machine; what hangs is refused after 30
 ACTION_LIMIT = 200.0
 WHOLE_LIMIT = 90.0
 START_LIMIT = 60.0  # until the last process of a cluster that was down is there
-TRIES = 3
+TRIES = 6
 
 
 class NotDone(Exception):
@@ -106,7 +106,7 @@ class Matrix:
                 return
             except NotDone as e:
                 self.say("  not done: %s; the action took %.1f s" % (e, e.took))
-                within = min(within, e.took)
+                within = min(within, e.took) / 2  # a failure needs time to begin
                 if not left:
                     raise
             except BaseException as e:
