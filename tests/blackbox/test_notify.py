@@ -111,6 +111,19 @@ def test_new_messages_are_told_with_what_was_asked_for(two):
     quiet(a)
 
 
+def test_a_command_during_the_contents_does_not_make_them_repeat(two):
+    a, b = two("SET (selected (MessageNew (UID BODY.PEEK[TEXT]) MessageExpunge))", select="INBOX")
+    b.okay("CREATE Source")
+    for _ in range(20):  # more than the sockets hold
+        append(b, "Source", body=("x" * 998 + "\r\n") * 500)
+    b.select("Source")
+    b.okay("COPY 1:* INBOX")
+    got = hear(a, "FETCH")
+    for _ in range(2):
+        got += a.okay("NOOP").untagged
+    assert [r.number for r in got if r.name == "FETCH"] == list(range(1, 21))
+
+
 def test_contents_do_not_set_seen(two):
     a, b = two("SET (selected (MessageNew (BODY[TEXT]) MessageExpunge FlagChange))",
                select="INBOX")

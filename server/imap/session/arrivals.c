@@ -134,6 +134,13 @@ static void end(struct session *s, struct command *c)
 	done(s, c);
 }
 
+static void mark_told(struct arrivals *a, uint32_t uid)
+{
+	for (unsigned i = 0; i < a->count; i++)
+		if ((a->served & 1u << i) != 0)
+			uidset_remove_range(&a->wishes[i].uids, uid, uid);
+}
+
 static void on_frame(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
 	struct arrivals *a = s->arrivals;
@@ -141,13 +148,17 @@ static void on_frame(struct session *s, struct command *c, const Tm__ReadFrame *
 	if (fetch_answer_put(s, f, NULL) > 0 && s->dialog.read.read.fetch->with_modseq &&
 	    f->highestmodseq > s->selected.modseq_sent)
 		s->selected.modseq_sent = f->highestmodseq;
+	/* The client's next command can end the read after any message. */
+	for (size_t i = 0; i < f->n_pieces; i++)
+		if (f->pieces[i]->last)
+			mark_told(a, f->pieces[i]->uid);
 	if (!f->end)
 		return;
 	if (s->mid_fetch) {
 		session_bye(s, NULL, "");
 		return;
 	}
-	/* Retrying cold messages would repeat the others, and delay every command meanwhile. */
+	/* Retrying cold messages would delay every command while their store is away. */
 	bool is_complete = f->outcome == TM__OUTCOME__DONE ||
 			   (f->position != NULL && f->position->unavailable);
 
