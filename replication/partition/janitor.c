@@ -44,7 +44,8 @@ struct body_walk {
 	guid cursor;
 	int64_t oldest; /* its start, or the time of the oldest body that it has seen */
 	int64_t start;
-	int64_t oldest_job; /* the time of the oldest job's body that it has seen; 0: none */
+	int64_t oldest_job;   /* the time of the oldest job's body that it has seen; 0: none */
+	uint64_t flushed_seq; /* at its start */
 };
 
 /* One look at state/, on a loader. Own memory, because it outlives no loop but may outlive a round
@@ -96,6 +97,7 @@ struct janitor {
 	bool at_once;             /* the last round was full */
 	bool may_continue;        /* that round has advanced `walk` */
 	log_seq last;             /* of our newest record */
+	log_seq inherited;        /* the last entry when this node became the leader */
 	uint64_t next_ms;         /* 0: not set yet */
 	uint64_t next_results_ms;
 	struct body_walk walk;
@@ -633,6 +635,19 @@ static bool jobs_wait(const struct janitor *j)
 	return j->partition->accounts.oldest_job != 0;
 }
 
+/* JA6 */
+static bool may_have_inherited_jobs(const struct janitor *j)
+{
+	return j->walk.flushed_seq < j->inherited.v;
+}
+
+static struct body_walk new_walk(const struct partition *p, int64_t now)
+{
+	return (struct body_walk){ .oldest = now,
+				   .start = now,
+				   .flushed_seq = atomic_load(&p->flush.flushed_seq) };
+}
+
 static void begin(struct janitor *j, uint64_t now_ms, bool only_bodies)
 {
 	struct partition *p = j->partition;
@@ -651,8 +666,8 @@ static void begin(struct janitor *j, uint64_t now_ms, bool only_bodies)
 	s->erasure = !only_bodies && janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
 	set_cutoffs(j, s, now);
 	s->look_at_bodies = may_have_expired(&j->walk, s->bodies_before, now) || jobs_wait(j) ||
-			    s->erasure != NULL;
-	s->walk = j->walk.has_cursor ? j->walk : (struct body_walk){ .oldest = now, .start = now };
+			    may_have_inherited_jobs(j) || s->erasure != NULL;
+	s->walk = j->walk.has_cursor ? j->walk : new_walk(p, now);
 	s->look_at_results = !only_bodies && (now_ms >= j->next_results_ms || s->erasure != NULL);
 	if (workpool_offer(p->owner->node->loaders, &s->job) != OK) {
 		free(s); /* a full pool: with the next tick */
@@ -671,6 +686,11 @@ void janitor_proposed(struct janitor *j, log_seq seq)
 	j->last = seq;
 	if (j->walk.has_cursor && j->walk.oldest_job != 0 && j->may_continue) /* JA5 */
 		begin(j, owner_now_ms(j->partition->owner), true);
+}
+
+void janitor_take_over(struct janitor *j)
+{
+	j->inherited = j->partition->replica.log.last;
 }
 
 void janitor_tick(struct janitor *j, uint64_t now_ms)

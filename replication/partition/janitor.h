@@ -21,6 +21,8 @@
  * A queue removes more jobs in a second than fit one round:
  *   JA5  a walk that has met jobs continues without waiting for the tick or the flusher. Those
  *        rounds look only at the bodies after its cursor, so they find nothing twice.
+ *   JA6  only a leader's memory knows that jobs wait. A new leader therefore walks in each round,
+ *        until a walk has seen the rows of all entries that it has inherited.
  *
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_JANITOR_H
@@ -50,6 +52,8 @@ struct janitor *janitor_new(struct partition *p, const struct janitor_options *o
 /* No loader runs any more, and its messages are delivered or dropped. Accepts NULL, leaves NULL. */
 void janitor_free(struct janitor **j);
 
+/* Call it whenever this node has become the leader (JA6). */
+void janitor_take_over(struct janitor *j);
 /* Begin a round if one is due. Only of a partition that leads and is recovered. */
 void janitor_tick(struct janitor *j, uint64_t now_ms);
 /* Something was found and waits to be evaluated. */

@@ -1,6 +1,7 @@
 /* partition_lead.c: what leading a partition means beside its log (L1 to L4): what is published to
  * the heartbeats, when a read may be answered, what goes with the leadership (R8) and comes with it
  * (R5), and how it is given away when the node stops. */
+#include "replication/partition/janitor.h"
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_health.h"
@@ -313,6 +314,7 @@ void partition_has_recovered(struct partition *p)
 	if (p->fresh)
 		p->dedup_lookup_until_ms = owner_now_ms(p->owner) + DEDUP_LOOKUP_MILLISECONDS;
 	p->fresh = false;
+	janitor_take_over(p->janitor);
 	if (p->owner->node->peers != NULL)
 		log_info("became leader of partition", LOG_PARTITION(p->id),
 			 LOG_U64("version", p->replica.adopted),

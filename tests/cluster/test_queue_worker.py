@@ -146,20 +146,30 @@ def test_no_healthy_job_fails_in_an_outage(cluster, tmp_path) -> None:
 
 
 @pytest.mark.ci
-def test_a_new_leader_frees_the_jobs_and_reports_the_depth(cluster) -> None:
+def test_a_new_leader_frees_the_jobs_and_reports_the_depth(make_cluster) -> None:
+    """The new leader has led the partition before, and found no jobs then."""
     def metrics(name: str) -> list[float]:
-        return [value for node in cluster.others(leader)
-                for key, value in cluster.admin(node).metrics().items() if key.startswith(name)]
+        return [value for key, value in cluster.admin(heir).metrics().items()
+                if key.startswith(name)]
 
+    # With this option, a leader looks for garbage every second.
+    cluster = make_cluster(2, partitions=1, args="--collect-after 3600")
     account = cluster.account()
-    leader = cluster.admin(1).checked("GET", "/cluster/owner/" + account.name)["leader"]
-    cluster.admin(1).checked("PUT", "/accounts/%s/queue" % account.name, {"queue": True})
-    depth = 'tidemark_queue_jobs{account="%s",folder="INBOX"}' % account.name
-    assert not metrics(depth)
+    heir, (leader,) = account.owner, cluster.others(account.owner)
+    cluster.admin(heir).checked("PUT", "/accounts/%s/queue" % account.name, {"queue": True})
+    cluster.kill(leader)
+    cluster.env["TIDEMARK_JOB_COLLECT_SECONDS"] = "3600"  # so that only the heir can free them
+    cluster.start(leader)
+    cluster.wait_healthy()
+    cluster.pause(heir)
     c = cluster.connect(leader, account, select="INBOX")
+    cluster.heal()
+
+    depth = 'tidemark_queue_jobs{account="%s",folder="INBOX"}' % account.name
+    wait_until(lambda: not metrics(depth))
     c.okay("APPEND INBOX" + 2 * " (\\Deleted) {3+}\r\njob" + " {3+}\r\njob")
     c.okay("EXPUNGE")
     cluster.kill(leader)
-    wait_until(lambda: metrics(depth) == [1])
-    wait_until(lambda: sum(metrics("tidemark_queue_freed_jobs_total")) == 2, 200, step=0.5)
-    cluster.heal()
+    wait_until(lambda: metrics(depth) == [1], 60)
+    cluster.heal()  # One replica alone cannot commit.
+    wait_until(lambda: metrics("tidemark_queue_freed_jobs_total") == [2], 60, step=0.5)
