@@ -44,7 +44,8 @@ static json_t *verdict_json(node_id node, const struct slow_status *s)
 	static const struct {
 		const char *name, *what, *delayed;
 	} states[] = {
-		[SLOW_ON_PROBATION] = { "probation", "on probation: it has been slow repeatedly" },
+		[SLOW_ON_PROBATION] = { "probation", "on probation: it has been slow repeatedly",
+					NULL },
 		[SLOW_DISK] = { "disk", "slow: its disk takes long to sync", "a sync takes" },
 		[SLOW_STARVED] = { "starved", "slow: it is starved of CPU time",
 				   "its threads wait" },

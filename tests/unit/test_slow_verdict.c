@@ -187,7 +187,7 @@ START_TEST(a_report_survives_the_wire_and_a_bad_one_is_refused)
 					   .number = 1,
 					   .has_links = true,
 					   .slow = { .delays_ms = { UINT32_MAX, 7 },
-						     .state = SLOW_STARVED + _i,
+						     .state = SLOW_STARVED + (unsigned)_i,
 						     .is_aside = true } };
 	struct buf out = { 0 };
 
