@@ -15,7 +15,8 @@ pytestmark = pytest.mark.tidemark_only
 def test_one_of_two_racers_wins_with_the_function_of_the_page(server, account, c, fill,
                                                               tmp_path) -> None:
     folder = shutil.copytree(Path(__file__).with_name("imapflow"), tmp_path / "imapflow")
-    run(need("npm"), "ci", "--ignore-scripts", "--no-audit", "--prefer-offline", cwd=folder)
+    run(need("npm"), "ci", "--engine-strict", "--ignore-scripts", "--no-audit", "--prefer-offline",
+        cwd=folder)
     with open(folder / "race.js", "a") as script:
         script.write(re.search(r"```js\n(.*?)```", PAGE, re.S)[1])
     fill(c, n=20)
