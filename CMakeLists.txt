@@ -1,7 +1,13 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(tidemark VERSION 0.16.0 LANGUAGES C)
 
-set(CMAKE_C_STANDARD 17)
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16 OR
+		CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+	message(FATAL_ERROR "Tidemark needs GCC 16 or Clang 22, but ${CMAKE_C_COMPILER} has version "
+		"${CMAKE_C_COMPILER_VERSION}. See docs/install.md, and then configure with --fresh.")
+endif()
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 find_package(PkgConfig REQUIRED)
@@ -29,6 +35,8 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conver
 	-Wimplicit-fallthrough -Wnull-dereference -fno-omit-frame-pointer -g)
 if(CMAKE_C_COMPILER_ID STREQUAL GNU)
 	add_compile_options(-Wduplicated-cond -Wlogical-op)
+	# Without this option, { 0 } clears only the first member of a union.
+	add_compile_options(-fzero-init-padding-bits=unions)
 else()
 	# clang looks into protobuf-c's INIT macros (gcc does not), and dislikes assert(!"why").
 	add_compile_options(-Wno-cast-qual -Wno-string-conversion)
@@ -39,7 +47,7 @@ if(TIDEMARK_WERROR)
 	add_compile_options(-Werror)
 	# These warnings depend on the optimizer and differ between versions. They are errors only with
 	# the version that CI uses.
-	if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+	if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 17)
 		foreach(warning array-bounds dangling-pointer format-overflow format-truncation
 				maybe-uninitialized nonnull null-dereference restrict stringop-overflow
 				stringop-overread stringop-truncation use-after-free)
@@ -67,6 +75,13 @@ else()
 		add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
 	endif()
 	add_link_options(-pie -Wl,-z,relro,-z,now)
+endif()
+# A compiler that is not the system's own has newer sanitizers than the loader would find.
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND (TIDEMARK_SANITIZE_ADDRESS OR TIDEMARK_SANITIZE_THREAD))
+	execute_process(COMMAND ${CMAKE_C_COMPILER} -print-file-name=libasan.so
+		OUTPUT_VARIABLE LIBASAN OUTPUT_STRIP_TRAILING_WHITESPACE)
+	file(REAL_PATH ${LIBASAN} LIBASAN)
+	cmake_path(GET LIBASAN PARENT_PATH CMAKE_BUILD_RPATH)
 endif()
 if(TIDEMARK_FUZZ)
 	add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
@@ -318,7 +333,6 @@ room(server/admin USES server/http server/net server/front server/dialog server/
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
 	server/auth server/config server/directory server/imap/syntax server/sieve server/push
 	storage/change server/sending)
-include(server/admin/reports/health_advice.cmake)
 room(server/standby USES server/admin server/config server/directory server/front
 	replication/partition replication/standby storage/log storage/scrub storage/change)
 room(server/admin/routes USES server/standby replication/standby
@@ -375,7 +389,7 @@ if(TIDEMARK_SIEVE AND DOVECOT_SUPPORTED AND PIGEONHOLE_LIBRARY)
 	target_include_directories(tidemark-sieve PRIVATE ${CMAKE_SOURCE_DIR})
 	target_include_directories(tidemark-sieve SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen
 		${PIGEONHOLE} ${PIGEONHOLE}/sieve)
-	# Dovecot's headers want lib.h before any other, and typeof.
+	# Dovecot's headers want lib.h before any other, and typeof. They define bool, which C23 forbids.
 	set_source_files_properties(${WORKER} PROPERTIES
 		COMPILE_OPTIONS "-std=gnu17;-Wno-pedantic;-DHAVE_CONFIG_H;-include;lib.h")
 	target_compile_options(tidemark-sieve PRIVATE -fno-sanitize=all) # its limit of memory is real

@@ -2,8 +2,12 @@
 # also use the targets mta, etcd and certbot.
 ARG BASE=debian:12-slim
 
+# The build downloads GCC 16 and CMake 4.4 with it, because Debian's are older.
+FROM mambaorg/micromamba:2 AS micromamba
+
 FROM ${BASE} AS build
 WORKDIR /src
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY ops/lib.sh ops/packages.txt ops/
 RUN bash -c '. ops/lib.sh && install_packages build package'
 COPY . .

@@ -20,6 +20,9 @@ if [ -e "$ROOT/tidemarkd" ]; then
 fi
 is_installed() { [ "$PROGRAMS" = "$ROOT" ]; }
 
+TOOLCHAIN=$ROOT/build/toolchain # see need_toolchain
+is_installed || [[ :$PATH: == *":$TOOLCHAIN/bin:"* ]] || PATH=$TOOLCHAIN/bin:$PATH
+
 # need_programs NAME...: in a checkout they are built.
 need_programs() {
 	is_installed && return
@@ -164,9 +167,14 @@ debian_mirror() {
 
 # install_packages KIND...: install what is missing; quick if nothing is.
 install_packages() {
+	! has_apt || install_with_apt "$@"
+	[[ " $* " != *" build "* ]] || need_toolchain
+	has_apt || check_without_apt "$@" # It needs the compiler.
+}
+
+install_with_apt() { # KIND...
 	local missing=() optional=() p
 	local have
-	has_apt || { check_without_apt "$@" && return; }
 	have=$(dpkg-query -W -f='${db:Status-Abbrev} ${Package}\n' 2>/dev/null |
 		awk '$1 == "ii" { print $2 }')
 	for p in $(packages "$@"); do
@@ -181,6 +189,47 @@ install_packages() {
 	[ ${#missing[@]} -gt 0 ] || return 0
 	say "installing ${missing[*]}"
 	install_without_services "${missing[@]}"
+}
+
+has_compiler() {
+	${CC:-cc} -E -x c - <<<$'#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif' &>/dev/null
+}
+has_cmake() { cmake -P /dev/stdin <<<'cmake_minimum_required(VERSION 4.4)' &>/dev/null; }
+
+# download_tool NAME PACKAGE: installs a package of conda-forge into $TOOLCHAIN/NAME.
+download_tool() {
+	command -v micromamba >/dev/null || die "building Tidemark needs GCC 16 and CMake 4.4, but this \
+system's $1 is missing or older; install it, or install micromamba so that this command can download it"
+	say "downloading $2 from conda-forge into $TOOLCHAIN"
+	rm -rf "${TOOLCHAIN:?}/$1"
+	mkdir -p "$TOOLCHAIN/bin"
+	micromamba create -qy -p "$TOOLCHAIN/$1" --override-channels -c conda-forge "$2" >&2 ||
+		die "micromamba could not install $2"
+}
+
+# conda-forge's GCC builds for its own libraries. This one uses the system's, and adds no RPATH.
+download_gcc() {
+	local name prefix=$TOOLCHAIN/gcc/bin/$HOSTTYPE-conda-linux-gnu
+	download_tool gcc "gcc_impl_linux-${HOSTTYPE/x86_64/64}=16"
+	sed -i 's/%{!static:-rpath [^}]*}//' "$TOOLCHAIN"/gcc/lib/gcc/*/16*/specs
+	for name in gcc-ar gcc-ranlib gcov; do ln -sf "$prefix-$name" "$TOOLCHAIN/bin/$name"; done
+	for name in gcc cc; do
+		printf '#!/bin/bash\nexec %q --sysroot=/ "$@"\n' "$prefix-gcc" >"$TOOLCHAIN/bin/$name"
+		chmod 755 "$TOOLCHAIN/bin/$name"
+	done
+}
+
+# need_toolchain: Debian 12 and 13 have neither GCC 16 nor CMake 4.4. The machine's own are preferred.
+need_toolchain() {
+	(
+		umask 022
+		has_compiler || [ -n "${CC-}" ] || download_gcc
+		has_cmake || {
+			download_tool cmake cmake=4.4
+			ln -sf "$TOOLCHAIN"/cmake/bin/{cmake,ctest} "$TOOLCHAIN/bin"
+		}
+	)
+	hash -r
 }
 
 # is_present PROBE: a third word of ops/packages.txt.
@@ -360,11 +409,11 @@ refresh_etcd() {
 # shellcheck source=/dev/null
 system_release() (. /etc/os-release 2>/dev/null && echo "${ID-}${VERSION_ID-}")
 
-# discard_stale_build PRESET: after an upgrade of the operating system, CMake would keep the paths and
-# versions of the old libraries, and new headers can be older than the objects.
+# discard_stale_build PRESET: after an upgrade of the operating system or the compiler, CMake would keep
+# the old paths and versions, and new headers can be older than the objects.
 discard_stale_build() {
 	local stamp=$ROOT/build/$1/system-release now
-	now=$(system_release) || true
+	now="$(system_release || true) $(cc -dumpversion 2>/dev/null || true)"
 	[ ! -e "$stamp" ] || [ "$(<"$stamp")" = "$now" ] || rm -rf "$ROOT/build/$1"
 	mkdir -p "$ROOT/build/$1"
 	echo "$now" >"$stamp"

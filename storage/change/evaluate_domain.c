@@ -17,6 +17,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <string.h>
 
 enum {
@@ -79,9 +80,7 @@ static uint64_t multiply_add(uint64_t a, uint64_t b, uint64_t c)
 {
 	uint64_t sum;
 
-	return __builtin_mul_overflow(a, b, &sum) || __builtin_add_overflow(sum, c, &sum)
-		       ? UINT64_MAX
-		       : sum;
+	return ckd_mul(&sum, a, b) || ckd_add(&sum, sum, c) ? UINT64_MAX : sum;
 }
 
 /* Returns the storage that is spoken for. Accounts without a quota are about to get the default. */

@@ -295,11 +295,12 @@ static int rocks_reopen(struct kv *kv, struct kv **ret)
 	struct rocks *r = kv_rocks_enter(k);
 	char dir[PATH_MAX];
 	struct buf why = { 0 };
+
+	(void)snprintf(dir, sizeof(dir), "%s.new", k->dir);
 	struct rocks_options o = options_beside(k, dir);
 
 	o.access = ROCKS_WRITE;
 	o.still = r->still || atomic_load(&r->broken) == ERR_CORRUPT;
-	(void)snprintf(dir, sizeof(dir), "%s.new", k->dir);
 	struct rocks_inventory before;
 	int rc = has_room(k->dir) ? rocks_inventory_take(kv, &before) : ERR_NO_SPACE;
 
@@ -322,9 +323,10 @@ static int rocks_create_beside(struct kv *kv, struct kv **ret)
 	struct kv_rocksdb *k = kv_rocks_of(kv);
 	char dir[PATH_MAX];
 	struct buf why = { 0 };
-	struct rocks_options o = options_beside(k, dir);
 
 	(void)snprintf(dir, sizeof(dir), "%s.rebuilt", k->dir);
+	struct rocks_options o = options_beside(k, dir);
+
 	(void)file_remove_tree(dir);
 	atomic_store(&k->is_rebuilding, true);
 	int rc = kv_rocks_open(&o, true, ret, &why);

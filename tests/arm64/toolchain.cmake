@@ -2,7 +2,9 @@
 get_filename_component(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../../build/arm64-root ABSOLUTE)
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+# Debian's cross GCC is too old, and provides only the start files and libgcc.
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 # A test that starts itself again finds the emulator and the libraries in its environment.
 set(CMAKE_CROSSCOMPILING_EMULATOR
 	env TEST_EMULATOR=qemu-aarch64 QEMU_LD_PREFIX=${CMAKE_SYSROOT} qemu-aarch64)

@@ -42,6 +42,16 @@ def test_without_apt_missing_dependencies_are_listed(system):
     assert (r.returncode, r.stderr) == (0, "")
 
 
+@pytest.mark.parametrize("old, package", [("cc", "gcc_impl_linux-"), ("cmake", "cmake=4.4")])
+def test_only_a_tool_that_is_too_old_is_downloaded(system, tmp_path, old, package):
+    code = "PATH=$PWD/bin TOOLCHAIN=$PWD/toolchain; need_toolchain"
+    r = system(code, **{"cc": "", "cmake": "", old: "exit 1"})
+    assert r.returncode == 1 and "needs GCC 16 and CMake 4.4" in r.stderr
+    r = system(code, micromamba='echo "$@" >>calls; exit 1')
+    assert r.returncode == 1 and "micromamba could not install " + package in r.stderr
+    assert len((tmp_path / "calls").read_text().splitlines()) == 1
+
+
 @pytest.mark.parametrize("code", [0, 1])
 def test_installed_packages_leave_no_service(system, tmp_path, code):
     wants, protocols = "etc/systemd/system/multi-user.target.wants", "usr/share/dovecot/protocols.d"

@@ -14,6 +14,8 @@ from projects import Internet, Project
 def engine_with_images():
     if os.geteuid() != 0:
         pytest.skip("the containers need root")
+    if not shutil.which("micromamba"):
+        pytest.skip("micromamba is needed to download GCC 16 and CMake 4.4")
     engine = Engine()
     try:
         if "TIDEMARK_KEEP_IMAGES" not in os.environ:

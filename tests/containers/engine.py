@@ -1,10 +1,12 @@
 """engine.py: Podman with its own storage, in its own network, mount and PID namespaces.
 
-Only builds use this machine's network, for apt. Containers have no route to other hosts."""
+Only builds use this machine's network, for apt and micromamba. Containers have no route to other
+hosts."""
 import os
 import pathlib
 import platform
 import resource
+import shutil
 import subprocess
 
 from lib import trees
@@ -12,6 +14,7 @@ from lib.server import ROOT
 
 HOME = pathlib.Path(ROOT, "build/containers")
 BASE = "localhost/tidemark-base"
+MICROMAMBA = "localhost/mambaorg/micromamba:2"  # Podman prefers it to the registry's image.
 HOST = "192.0.2.1"  # the address at which containers reach the test
 
 SETTINGS = """\
@@ -80,6 +83,9 @@ class Engine:
         if not self.has_image(BASE):
             tree = trees.fresh(platform.freedesktop_os_release()["VERSION_CODENAME"])
             self.run("sh", "-c", 'tar -C "$0" -c . | podman import - "$1"', tree, BASE)
+        if not self.has_image(MICROMAMBA):
+            self.run("sh", "-c", 'tar -h --transform "s|.*|bin/micromamba|" -c "$0" | '
+                     'podman import - "$1"', shutil.which("micromamba"), MICROMAMBA)
 
     def build_images(self):
         self.import_base()

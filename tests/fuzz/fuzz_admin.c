@@ -328,7 +328,7 @@ static void run_until_idle(void)
 static char *exchange(struct dialog_service *service, struct span request)
 {
 	struct conn *c = fake_conn_open(play_node_loop(0), &dialog_handler, service);
-	const char *response = "";
+	const char *response;
 
 	fake_conn_send(c, request);
 	for (unsigned seconds = 0;; seconds++) {

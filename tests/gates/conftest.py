@@ -57,7 +57,7 @@ class Checkout:
         os.remove(self.path / "build/bin/cmake")
         self.write("CMakePresets.json", json.dumps({"version": 3, "configurePresets": [
             {"name": "debug", "generator": "Ninja", "binaryDir": "${sourceDir}/build/debug"}]}))
-        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(p C)\n"
+        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 4.4)\nproject(p C)\n"
                                      "enable_testing()\n" + text)
 
     def git(self, *arguments):

@@ -6,7 +6,9 @@ import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# The releases in C17 were built with the system's compiler.
 SCRIPT = """set -e; git archive "$1" | tar -x -C "$2"; cd "$2"
+    grep -q 'C_STANDARD 17' CMakeLists.txt && [ -x /usr/bin/gcc ] && export CC=/usr/bin/gcc
     cmake --preset "$3" -DTIDEMARK_WERROR=OFF; cmake --build "build/$3" --target tidemarkd"""
 SIEVE_WORKER = "tidemark-sieve"  # The server finds it in its own folder.
 

@@ -184,7 +184,7 @@ STAGES = (
           *(Row(LONG, sim(*("plain 1250 %d" % (2500 * k + first) for first in (1, 1251))), "debug",
                 "%d/4" % (k + 1)) for k in range(4))),
     Stage("clients", "Real clients and libraries, Roundcube, restic, Postfix and Prometheus; "
-                     "imapflow needs `npm`",
+                     "imapflow needs Node.js 26",
           Row(SHORT, Pytest(files("clients", "imaplib curl prometheus alertmanager postfix")),
               scope="some", needs=PROMETHEUS),
           Row(LONG, Pytest("tests/clients"), needs=(*PROMETHEUS, "install_packages client",
@@ -210,20 +210,20 @@ STAGES = (
           Row(SHORT, Coverage((Units(),), 90, PURE_FOLDERS), "coverage"),
           Row(LONG, Coverage((Units(), Pytest(BLACKBOX, 4, without=("slow",))), 90, PURE_FOLDERS),
               "coverage", minutes=45)),
-    Stage("arm64", "Under qemu, without Sieve: the unit tests, and a server that exchanges its "
-                   "data with this machine's",
+    Stage("arm64", "Built by Clang without Sieve, under qemu: the unit tests, and a server that "
+                   "exchanges its data with this machine's",
           Row(LONG, Pytest("tests/arm64"), "debug", "server", needs=("tests/arm64/sysroot",),
               also_builds={"arm64": ("tidemarkd",)}),
           Row(LONG, Units(omit="test_sieve$"), "arm64", shares=3, needs=("tests/arm64/sysroot",))),
     Stage("debian", "The README's commands and the package on fresh Debian 12 and 13 systems, and "
-                    "the upgrade between them",
+                    "the upgrade between them; needs `micromamba`",
           *(Row(LONG, Pytest(files("debian", name), keyword=keyword, has_server=False), "debug",
                 keyword or name, env={"TIDEMARKD": "/bin/false"})
             for name, keyword in (("readme", "bookworm"), ("readme", "trixie"), ("procedures", ""),
                                   ("packages", ""), ("tutorial", "")))),
     # The debug build plays the earlier release.
     Stage("containers", "[The image, Compose and the chart](../docs/containers.md#what-is-tested); "
-                        "the chart needs `micromamba`",
+                        "needs `micromamba`",
           Row(LONG, Pytest("tests/containers"), "debug",
               needs=("install_packages container", *ETCD))),
 )

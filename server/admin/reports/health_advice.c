@@ -6,7 +6,7 @@
 #include <glib.h>
 
 static const unsigned char table_text[] = {
-#include <health_advice.inc>
+#embed "../../../ops/python/tidemark/health_advice.json"
 };
 
 bool health_is_orchestrated(const struct health *h)
