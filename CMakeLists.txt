@@ -41,6 +41,8 @@ else()
 	# clang looks into protobuf-c's INIT macros (gcc does not), and dislikes assert(!"why").
 	add_compile_options(-Wno-cast-qual -Wno-string-conversion)
 endif()
+# Not every compiler asks for this ID, which the metric tidemark_build_info reports.
+add_link_options(-Wl,--build-id)
 # A missing row in the tables of ops, records and reads is an error in every build.
 add_compile_options(-Werror=switch-enum)
 if(TIDEMARK_WERROR)
@@ -74,7 +76,7 @@ else()
 	if(NOT HAS_FORTIFY_SOURCE)
 		add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
 	endif()
-	add_link_options(-pie -Wl,-z,relro,-z,now)
+	add_link_options(-pie -Wl,-z,relro,-z,now,--as-needed)
 endif()
 # A compiler that is not the system's own has newer sanitizers than the loader would find.
 if(CMAKE_C_COMPILER_ID STREQUAL GNU AND (TIDEMARK_SANITIZE_ADDRESS OR TIDEMARK_SANITIZE_THREAD))
