@@ -38,8 +38,9 @@ if(CMAKE_C_COMPILER_ID STREQUAL GNU)
 	# Without this option, { 0 } clears only the first member of a union.
 	add_compile_options(-fzero-init-padding-bits=unions)
 else()
-	# clang looks into protobuf-c's INIT macros (gcc does not), and dislikes assert(!"why").
-	add_compile_options(-Wno-cast-qual -Wno-string-conversion)
+	# clang looks into protobuf-c's INIT macros (gcc does not), and dislikes assert(!"why") and
+	# constants of an enum beside a double.
+	add_compile_options(-Wno-cast-qual -Wno-string-conversion -Wno-enum-float-conversion)
 endif()
 # Not every compiler asks for this ID, which the metric tidemark_build_info reports.
 add_link_options(-Wl,--build-id)

@@ -5,6 +5,7 @@ set(CMAKE_SYSTEM_PROCESSOR aarch64)
 # Debian's cross GCC is too old, and provides only the start files and libgcc.
 set(CMAKE_C_COMPILER clang-22)
 set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
+set(CMAKE_C_COMPILER_EXTERNAL_TOOLCHAIN /usr)
 # A test that starts itself again finds the emulator and the libraries in its environment.
 set(CMAKE_CROSSCOMPILING_EMULATOR
 	env TEST_EMULATOR=qemu-aarch64 QEMU_LD_PREFIX=${CMAKE_SYSROOT} qemu-aarch64)
