@@ -464,9 +464,10 @@ def test_only_a_routine_scrub_skips_the_decompression():
 @pytest.mark.slow
 @pytest.mark.parametrize("writer", ["0.15.0", "this release"])
 def test_both_releases_read_the_records_of_the_other(node, writer):
+    """As before `finalize`. With the next protocol, the first compressed file locks 0.15.0 out."""
     released = history.program("3a0a9e2e", "debug")
     node.program, reader = (released, None) if writer == "0.15.0" else (None, released)
-    restart(node, SOON)
+    restart(node, {**SOON, "TIDEMARK_PROTOCOL": "11"})
     mails = wordy_mails(node, 3)
     name = fill(node, 0, mails)
     await_compression(node.admin)
