@@ -297,46 +297,59 @@ void eval_sort_slots(struct slots *s)
 	s->count = n;
 }
 
-static bool add_name(struct evaluation *e, struct mailbox *m, const char *name, struct slots *s)
+static void add_name(struct evaluation *e, struct mailbox *m, const char *name, uint16_t slot,
+		     struct slots *s)
 {
-	struct mailbox_pages *work = eval_work(e, m);
-	int slot = pages_free_slot(
-		work, s->new_count == 0 ? 0 : s->new_names[s->new_count - 1]->slot + 1);
-
-	if (slot < 0 || pages_set_keyword(work, (uint32_t)slot, span_str(name)) != OK)
-		return false;
 	Tm__KeywordName *k = arena_alloc(e->arena, sizeof(*k));
+	int rc = pages_set_keyword(eval_work(e, m), slot, span_str(name));
+
+	assert(rc == OK);
 	tm__keyword_name__init(k);
-	k->slot = (uint32_t)slot;
+	k->slot = slot;
 	k->name = eval_strdup(e, name);
 	s->new_names[s->new_count++] = k;
-	s->at[s->count++] = (uint16_t)slot;
+	s->at[s->count++] = slot;
+}
+
+/* `s` has the slots of the op's known names. No message may carry them yet, but they must keep their
+ * names. The work state changes only if all new names fit. */
+static bool add_new_names(struct evaluation *e, struct mailbox *m, char **names, size_t count,
+			  struct slots *s)
+{
+	uint32_t new = keywords_count_new(mailbox_now(m)->keywords, names, count);
+	uint16_t *slots = arena_alloc(e->arena, new * sizeof(*slots));
+	struct flag_set needed = { .count = s->count, .keywords = s->at };
+
+	for (size_t i = 0; i < count; i++)
+		if (names[i][0] == '\0' || strlen(names[i]) > KEYWORD_MAX_BYTES)
+			return false;
+	if (!pages_free_slots(mailbox_now(m), needed, new, slots))
+		return false;
+	s->new_names = arena_alloc(e->arena, new * sizeof(*s->new_names));
+	for (size_t i = 0; i < count; i++) {
+		if (keywords_find(mailbox_now(m)->keywords, span_str(names[i])) >= 0)
+			continue;
+		assert(s->new_count < new);
+		add_name(e, m, names[i], slots[s->new_count], s);
+	}
 	return true;
 }
 
 bool eval_keywords(struct evaluation *e, struct mailbox *m, char **names, size_t count, bool create,
 		   struct slots *ret)
 {
-	struct mailbox_pages *now = mailbox_now(m);
-
 	*ret = (struct slots){ 0 };
 	if (count == 0)
 		return true;
-	/* Nothing is named in the work state before it is known that all names fit. */
-	uint32_t new = create ? keywords_count_new(now->keywords, names, count) : 0u;
-	if (new > pages_free_slots(now, new))
-		return false;
-
 	ret->at = arena_alloc(e->arena, count * sizeof(*ret->at));
-	ret->new_names = arena_alloc(e->arena, (new + 1) * sizeof(*ret->new_names));
 	for (size_t i = 0; i < count; i++) {
 		int slot = keywords_find(mailbox_now(m)->keywords, span_str(names[i]));
 
 		if (slot >= 0)
 			ret->at[ret->count++] = (uint16_t)slot;
-		else if (create && !add_name(e, m, names[i], ret))
-			return false;
 	}
+	if (create && ret->count < count && !add_new_names(e, m, names, count, ret))
+		return false;
 	eval_sort_slots(ret);
 	for (uint32_t i = 0; m->used_keywords != NULL && i < ret->count; i++)
 		m->used_keywords[ret->at[i]] = true;

@@ -375,34 +375,24 @@ int pages_intern(struct mailbox_pages *p, struct flag_set set, uint32_t *ret)
 	return OK;
 }
 
-uint32_t pages_free_slots(const struct mailbox_pages *p, uint32_t enough)
-{
-	uint32_t n = MAILBOX_KEYWORDS_MAX - keywords_count(p->keywords);
-	bool carried[MAILBOX_KEYWORDS_MAX];
-
-	if (n >= enough)
-		return enough;
-	pages_slots_carried(p, carried);
-	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX && n < enough; i++)
-		n += keywords_name(p->keywords, i).at != NULL && !carried[i];
-	return n;
-}
-
-int pages_free_slot(const struct mailbox_pages *p, uint32_t from)
+bool pages_free_slots(const struct mailbox_pages *p, struct flag_set needed, uint32_t count,
+		      uint16_t *ret)
 {
 	bool carried[MAILBOX_KEYWORDS_MAX];
+	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX; i++)
+	for (uint16_t i = 0; i < MAILBOX_KEYWORDS_MAX && n < count; i++)
 		if (keywords_name(p->keywords, i).at == NULL)
-			return (int)i;
+			ret[n++] = i;
+	if (n == count)
+		return true;
 	pages_slots_carried(p, carried);
-	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX; i++) {
-		uint32_t slot = (from + i) % MAILBOX_KEYWORDS_MAX;
-
-		if (!carried[slot])
-			return (int)slot;
-	}
-	return -1;
+	for (uint32_t i = 0; i < needed.count; i++)
+		carried[needed.keywords[i]] = true;
+	for (uint16_t i = 0; i < MAILBOX_KEYWORDS_MAX && n < count; i++)
+		if (!carried[i] && keywords_name(p->keywords, i).at != NULL)
+			ret[n++] = i;
+	return n == count;
 }
 
 /* Replace the numbers of one page; `numbers`: old -> new + 1, 0: not yet known. */

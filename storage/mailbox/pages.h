@@ -183,13 +183,10 @@ bool pages_add_new(const struct mailbox_pages *p, uint64_t since, uint32_t most,
 		   struct uidset *ret);
 /* Finds the slots that some message carries. Walks everything. */
 void pages_slots_carried(const struct mailbox_pages *p, bool carried[static MAILBOX_KEYWORDS_MAX]);
-/* How many slots can be given a new name, counted up to `enough`: those without a name and, only
- * if these are too few (then it costs a walk), those that no message carries. */
-uint32_t pages_free_slots(const struct mailbox_pages *p, uint32_t enough);
-/* A slot for a new keyword: the first without a name, else the first from `from` on that no message
- * carries, else the first of all of these, else -1 (NO [LIMIT]). To get several, name each with
- * pages_set_keyword() and ask with the last one + 1. */
-int pages_free_slot(const struct mailbox_pages *p, uint32_t from);
+/* Finds `count` slots for new keywords, or returns false (NO [LIMIT]). Slots without a name come
+ * first. If they are too few, a walk finds those that no message carries and that `needed` lacks. */
+bool pages_free_slots(const struct mailbox_pages *p, struct flag_set needed, uint32_t count,
+		      uint16_t *ret);
 
 static inline struct flag_set pages_flags(const struct mailbox_pages *p, const struct page_entry *e)
 {

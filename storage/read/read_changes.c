@@ -32,8 +32,10 @@ static void tell_counters(const struct mailbox_pages *p, const Tm__Known *known,
 	c->keywords_version = n->keywords_version;
 	c->own_seen = n->own_seen;
 	if (n->keywords_version != known->keywords_version || known->seen == 0) {
+		uint16_t slot;
+
 		tell_keywords(p, c, a);
-		c->keywords_full = pages_free_slots(p, 1) == 0;
+		c->keywords_full = !pages_free_slots(p, (struct flag_set){ 0 }, 1, &slot);
 	}
 	if (known->seen != 0)
 		return;

@@ -181,6 +181,27 @@ def test_unused_keyword_slots_are_used_again(box):
     assert len(flags_of(c)) == 500
 
 
+@pytest.mark.tidemark_only
+@pytest.mark.parametrize("command", ["STORE", "APPEND", "COPY"])
+@pytest.mark.parametrize("names", ["a new", "new a b c", "a b c new newer", "new newer a b c"])
+def test_a_new_keyword_takes_no_slot_that_its_command_needs(box, command, names):
+    """The table is full, and no message carries a, b, c or d. So four keywords fit."""
+    c, append = box(2), " (%s) {3+}\r\nabc" % names
+    c.okay("STORE 1 FLAGS.SILENT (%s a b c d)" % " ".join("k%d" % n for n in range(1020)))
+    c.okay("STORE 1 -FLAGS.SILENT (a b c d)")
+    if command == "COPY":
+        c.okay("CREATE Source")
+        c.okay("APPEND Source" + append)
+        c.select("Source")
+    r = c.cmd({"STORE": "STORE 2 FLAGS (%s)" % names, "APPEND": "APPEND INBOX" + append,
+               "COPY": "COPY 1 INBOX"}[command])
+    fits = "newer" not in names
+    assert r.ok if fits else r.code == "LIMIT"
+    c.select()
+    last, = c.okay("FETCH * FLAGS").by_number().values()
+    assert set(last["FLAGS"]) - {"\\Recent"} == (set(names.split()) if fits else set())
+
+
 def test_flags_are_seen_by_a_later_session(connect, account, fill):
     a = connect(account)
     fill(a, "INBOX", 1)

@@ -525,32 +525,32 @@ START_TEST(a_full_table_gives_slots_that_nobody_carries)
 {
 	struct mailbox_pages *p = make(3);
 	struct mailbox_pages *pin;
-	uint16_t slot = 17;
+	const struct flag_set none = { 0 };
+	uint16_t slot = 17, found[3];
 	uint32_t foo, bar;
 
 	for (uint32_t i = 0; i < MAILBOX_KEYWORDS_MAX; i++) {
 		uint16_t s = (uint16_t)i;
 		char name[8];
 
-		ck_assert_int_eq(pages_free_slot(p, 0), (int)i);
+		ck_assert(pages_free_slots(p, none, 1, found) && found[0] == i);
 		snprintf(name, sizeof(name), "k%u", i);
 		ck_assert_int_eq(pages_set_keyword(p, i, span_str(name)), OK);
 		ck_assert_int_eq(pages_intern(p, (struct flag_set){ 0, 1, &s }, &foo), OK);
 		ck_assert_int_eq(pages_append(p, 4 + i, foo, 10 + i, 1), OK);
 	}
-	ck_assert_int_eq(pages_free_slot(p, 0), -1);
-	ck_assert_uint_eq(pages_free_slots(p, 1), 0);
+	ck_assert(!pages_free_slots(p, none, 1, found));
 	ck_assert_int_eq(pages_set_keyword(p, 17, span_str("bar")), ERR_CORRUPT);
 	foo = pages_find(p, 4 + 17)->set;
 	pin = pages_pin(p);
 	pages_writable(&p);
 	ck_assert_int_eq(pages_set_flags(p, 4 + 17, 0, 5000), OK);
 	ck_assert_int_eq(pages_set_flags(p, 4 + 20, 0, 5001), OK);
-	ck_assert_uint_eq(pages_free_slots(p, 5), 2);
-	ck_assert_uint_eq(pages_free_slots(p, 1), 1);
-	ck_assert_int_eq(pages_free_slot(p, 0), 17);
-	ck_assert_int_eq(pages_free_slot(p, 18), 20);
-	ck_assert_int_eq(pages_free_slot(p, 21), 17);
+	ck_assert(!pages_free_slots(p, none, 3, found));
+	ck_assert(pages_free_slots(p, none, 2, found) && found[0] == 17 && found[1] == 20);
+	ck_assert(!pages_free_slots(p, (struct flag_set){ 0, 1, &slot }, 2, found));
+	ck_assert(pages_free_slots(p, (struct flag_set){ 0, 1, &slot }, 1, found) &&
+		  found[0] == 20);
 	ck_assert_int_eq(pages_set_keyword(p, 17, span_str("bar")), OK);
 	ck_assert_int_eq(pages_intern(p, (struct flag_set){ 0, 1, &slot }, &bar), OK);
 	ck_assert_uint_ne(foo, bar);
