@@ -311,8 +311,8 @@ static void add_name(struct evaluation *e, struct mailbox *m, const char *name, 
 	s->at[s->count++] = slot;
 }
 
-/* `s` has the slots of the op's known names. No message may carry them yet, but they must keep their
- * names. The work state changes only if all new names fit. */
+/* `s` has the slots of the op's known names. No message may carry them yet, but they must keep
+ * their names. The work state changes only if all new names fit. */
 static bool add_new_names(struct evaluation *e, struct mailbox *m, char **names, size_t count,
 			  struct slots *s)
 {

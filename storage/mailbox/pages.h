@@ -184,7 +184,7 @@ bool pages_add_new(const struct mailbox_pages *p, uint64_t since, uint32_t most,
 /* Finds the slots that some message carries. Walks everything. */
 void pages_slots_carried(const struct mailbox_pages *p, bool carried[static MAILBOX_KEYWORDS_MAX]);
 /* Finds `count` slots for new keywords, or returns false (NO [LIMIT]). Slots without a name come
- * first. If they are too few, a walk finds those that no message carries and that `needed` lacks. */
+ * first. If they are too few, a walk finds those that neither a message nor `needed` has. */
 bool pages_free_slots(const struct mailbox_pages *p, struct flag_set needed, uint32_t count,
 		      uint16_t *ret);
 
