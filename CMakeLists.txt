@@ -107,6 +107,9 @@ if(MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug)
 	execute_process(COMMAND ${MOLD} --version OUTPUT_VARIABLE MOLD_VERSION)
 	if(MOLD_VERSION MATCHES "^mold 1\\.")
 		add_link_options(-Wl,-z,separate-loadable-segments)
+	elseif(CMAKE_C_COMPILER_ID STREQUAL GNU)
+		# mold 2.37 cannot parse the scripts with which GCC 16 links these two libraries.
+		add_link_options(-static-libgcc -fno-link-libatomic)
 	endif()
 endif()
 # Functions and lines are named everywhere; variables, which take a fifth of the time to compile, are
