@@ -111,10 +111,16 @@ static struct op_format account_change_format(const Tm__Op *op)
 
 static struct op_format account_restore_format(const Tm__Op *op)
 {
-	if (op->restore_account->row != NULL && op->restore_account->row->queue != NULL)
+	const Tm__AccountRow *row = op->restore_account->row;
+
+	if (row == NULL)
+		return NO_FORMAT;
+	if (row->queue != NULL)
 		return NEEDS(FEATURE_QUEUES);
-	if (op->restore_account->row != NULL && op->restore_account->row->binding != NULL)
+	if (row->binding != NULL)
 		return NEEDS(FEATURE_BINDING);
+	if (row->provider_link != NULL)
+		return NEEDS(FEATURE_OPENID);
 	return NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES);
 }
 

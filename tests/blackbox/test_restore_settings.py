@@ -27,6 +27,7 @@ from tidemark.backup.session import Server
 from tidemark.backup.single_settings import sending_limits
 from tidemark.backup.vault import Vaults
 from tidemark.imap import Imap
+from tidemark.machine import data_says
 
 pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
 
@@ -368,6 +369,21 @@ def test_a_restore_before_finalize_never_widens_a_scope(shop):
     shop.ops("restore", BOB, "--into")
     restored = shop.ask("GET", "/accounts/" + BOB)
     assert "scope" in restored["blocked"] and restored["app_passwords"] == []
+
+
+@pytest.mark.parametrize("page, body", [("provider-link", {"sub": "248289761001"}),
+                                        ("queue", {"queue": True})], ids=["link", "queue"])
+def test_a_restored_setting_locks_out_the_releases_that_would_ignore_it(shop, page, body):
+    shop.server.admin.add(BOB, "secret")
+    shop.ask("PUT", "/accounts/%s/%s" % (BOB, page), body)
+    shop.ops("backup")
+    assert shop.server.stop() == 0
+    shutil.rmtree(shop.server.data)
+    shop.server.write_config()
+    shop.server.start()
+    assert data_says(shop.server.data, "protocol") != "12"
+    shop.ops("restore", BOB, "--into")
+    assert data_says(shop.server.data, "protocol") == "12"
 
 
 def test_what_was_paused_does_not_come_back_to_life(shop):
