@@ -1,6 +1,7 @@
 #include "server/mta/mta_parse.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <glib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@ static struct span next_field(struct span *rest, char separator)
 	struct span field = span_of(rest->at, end == NULL ? rest->bytes : (size_t)(end - rest->at));
 	size_t used = field.bytes + (end != NULL);
 
+	assert(used <= rest->bytes);
 	if (used > 0)
 		*rest = span_of(rest->at + used, rest->bytes - used);
 	return field;
