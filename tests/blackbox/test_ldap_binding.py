@@ -358,10 +358,15 @@ def test_a_master_user_without_an_account_departs_too(slapd, oauth, first):
         assert by_token(site, BOSS, acts_for=JOE) == BLOCKED
 
 
+def place_of(site):
+    place = Place.__new__(Place)
+    place.server, place.vault = site.server, site.server.path("backup")
+    return place
+
+
 def test_a_restored_account_has_its_entry_and_its_departure(slapd):
     with LdapSite([slapd.url]) as site:
-        place = Place.__new__(Place)
-        place.server, place.vault = site.server, site.server.path("backup")
+        place = place_of(site)
         greet(site, JOE, ANN, BOSS)
         app = site.app_password(ANN)
         slapd.replace(user_dn("joe"), "mail", NEW)
@@ -377,6 +382,24 @@ def test_a_restored_account_has_its_entry_and_its_departure(slapd):
         assert inbox(site, "third@example.org")[0] == 1
         slapd.kill()
         assert departure(site, ANN) == "removed" and site.log_in(ANN, app) == BLOCKED
+
+
+@pytest.mark.slow
+def test_a_restored_account_departs_although_its_entry_has_another_one(slapd):
+    with LdapSite([slapd.url], **OFTEN) as site:
+        place = place_of(site)
+        greet(site, JOE, ANN, BOSS)
+        app = site.app_password(JOE)
+        place.ops("backup")
+        site.server.admin.delete(JOE)
+        slapd.replace(user_dn("joe"), "mail", NEW)
+        greet(site, NEW)
+        place.ops("restore", JOE, "--into")
+        wait_for_problem(site, "ldap_rename", JOE)
+        assert site.log_in(JOE, app) == "OK"
+        slapd.change(user_dn("joe"), "delete")
+        wait_until(lambda: departure(site, JOE) == departure(site, NEW) == "removed")
+        assert site.log_in(JOE, app) == BLOCKED
 
 
 def replicas(new_slapd):
