@@ -21,6 +21,19 @@ bool restore_is_unfinished(const struct evaluation *e, const Tm__AccountRow *row
 		       : g_str_has_prefix(row->blocked, closed_reason);
 }
 
+enum feature restore_newest_feature(const Tm__AccountRow *saved)
+{
+	enum feature newest = FEATURE_RESTORE_SETTINGS;
+
+	if (saved->queue != NULL)
+		newest = MAX(newest, FEATURE_QUEUES);
+	if (saved->binding != NULL)
+		newest = MAX(newest, FEATURE_BINDING);
+	if (saved->provider_link != NULL)
+		newest = MAX(newest, FEATURE_OPENID);
+	return newest;
+}
+
 /* RV2 */
 static Tm__AccountRow restored_account_row(const Tm__AccountRow *now, const Tm__AccountRow *saved)
 {
@@ -53,10 +66,7 @@ enum evaluated evaluate_restore_account(struct evaluation *e, const Tm__RestoreA
 
 	if (a == NULL)
 		return rc;
-	if (!eval_knows(e, FEATURE_RESTORE_SETTINGS) || op->row == NULL ||
-	    (op->row->queue != NULL && !eval_knows(e, FEATURE_QUEUES)) ||
-	    (op->row->binding != NULL && !eval_knows(e, FEATURE_BINDING)) ||
-	    (op->row->provider_link != NULL && !eval_knows(e, FEATURE_OPENID)))
+	if (op->row == NULL || !eval_knows(e, restore_newest_feature(op->row)))
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	if (!a->row->restoring || strcmp(a->row->origin, op->row->origin) != 0)
 		return evaluated(e, TM__OUTCOME__CHANGED, NULL); /* RV3 */

@@ -12,12 +12,15 @@
 #ifndef STORAGE_CHANGE_EVALUATE_RESTORE_H
 #define STORAGE_CHANGE_EVALUATE_RESTORE_H
 
+#include "storage/base/features.h"
 #include "storage/change/evaluate.h"
 
 /* Marks the row of a new account. The row then points to `origin`. */
 void restore_close_account(Tm__AccountRow *row, char *origin);
 /* Before protocol 11, it goes by the reason of the block, which any administrator can give. */
 bool restore_is_unfinished(const struct evaluation *e, const Tm__AccountRow *row);
+/* Returns the newest feature that restoring this row needs. */
+enum feature restore_newest_feature(const Tm__AccountRow *saved);
 enum evaluated evaluate_restore_account(struct evaluation *e, const Tm__RestoreAccount *op);
 /* Changes `d`, which then points into `saved`. Returns false unless `d` waits for this row. */
 bool restore_domain_row(Tm__DomainRow *d, const Tm__DomainRow *saved);

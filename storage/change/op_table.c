@@ -115,12 +115,10 @@ static struct op_format account_restore_format(const Tm__Op *op)
 
 	if (row == NULL)
 		return NO_FORMAT;
-	if (row->queue != NULL)
-		return NEEDS(FEATURE_QUEUES);
-	if (row->binding != NULL)
-		return NEEDS(FEATURE_BINDING);
-	if (row->provider_link != NULL)
-		return NEEDS(FEATURE_OPENID);
+	enum feature newest = restore_newest_feature(row);
+
+	if (newest > FEATURE_RESTORE_SETTINGS)
+		return NEEDS(newest);
 	return NEEDS_IF(logins_op_has_scope(op), FEATURE_LOGIN_SCOPES);
 }
 
