@@ -355,17 +355,21 @@ def test_an_interrupted_restore_keeps_a_spammer_blocked(shop, client):
     check_mail(shop)
 
 
+def restart_empty(server):
+    assert server.stop() == 0
+    shutil.rmtree(server.data)
+    server.write_config()
+    server.start()
+
+
 @pytest.mark.slow
 def test_a_restore_before_finalize_never_widens_a_scope(shop):
     shop.server.admin.add(BOB, "secret")
     limit_logins(shop)
     shop.ops("backup")
     shop.server.admin.delete(BOB)
-    assert shop.server.stop() == 0
-    shutil.rmtree(shop.server.data)
     shop.server.env["TIDEMARK_PROTOCOL"] = "10"
-    shop.server.write_config()
-    shop.server.start()
+    restart_empty(shop.server)
     shop.ops("restore", BOB, "--into")
     restored = shop.ask("GET", "/accounts/" + BOB)
     assert "scope" in restored["blocked"] and restored["app_passwords"] == []
@@ -377,10 +381,7 @@ def test_a_restored_setting_locks_out_the_releases_that_would_ignore_it(shop, pa
     shop.server.admin.add(BOB, "secret")
     shop.ask("PUT", "/accounts/%s/%s" % (BOB, page), body)
     shop.ops("backup")
-    assert shop.server.stop() == 0
-    shutil.rmtree(shop.server.data)
-    shop.server.write_config()
-    shop.server.start()
+    restart_empty(shop.server)
     assert data_says(shop.server.data, "protocol") != "12"
     shop.ops("restore", BOB, "--into")
     assert data_says(shop.server.data, "protocol") == "12"
