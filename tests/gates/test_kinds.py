@@ -214,3 +214,13 @@ def test_the_script_of_ci(checkout, result, total):
     done = subprocess.run([checkout.path / ".ci/run"], env={"PATH": os.environ["PATH"]},
                           stdout=subprocess.PIPE, text=True)
     assert (done.stdout, done.returncode == 0) == (total + "\n", total.endswith(" 0 failed"))
+
+
+@pytest.mark.parametrize("arguments, has_mistakes", [("plain 50", False), ("50", True)])
+def test_only_a_plain_simulation_omits_the_mistakes(tmp_path, arguments, has_mistakes):
+    for name in "storage bodies moves domains cold standby cluster".split():
+        (tmp_path / ("sim_" + name)).symlink_to("/bin/echo")
+    commands = subprocess.check_output([os.path.join(ROOT, "tests/sim/run"), *arguments.split()],
+                                       env={"PATH": os.environ["PATH"], "SIM_BUILD": str(tmp_path)},
+                                       text=True)
+    assert "--slow --seeds" in commands and ("--mistake" in commands) == has_mistakes
