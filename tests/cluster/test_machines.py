@@ -241,11 +241,11 @@ def test_another_machine_becomes_a_member_of_etcd(make_site):
                "systemctl stop tidemark-members.timer")
     site.machines[3].kill()
     site.sh(1, "ops/node remove --lost 3")
+    removed = time.monotonic()
     assert "etcd has 2 of 3 members" in " ".join(site.status(2)["why"])
     site.sh(4, "systemctl start tidemark-members.timer")
-    started = time.monotonic()
     s = site.wait_healthy(1, [1, 2, 4], MEMBER_LIMIT)
-    assert time.monotonic() - started < MEMBER_LIMIT
+    assert time.monotonic() - removed < MEMBER_LIMIT
     assert sorted(e["client"] for e in s["etcd"]) == [
         "https://10.0.0.%d:7147" % n for n in (1, 2, 4)]
     t = Tally(site.connect(4))
