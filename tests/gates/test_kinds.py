@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from lib.server import ROOT
-from runner import junit
+from runner import junit, table
 
 pytestmark = pytest.mark.ci
 PASSES = "def test_good(): pass\n"
@@ -218,8 +218,8 @@ def test_the_script_of_ci(checkout, result, total):
 
 @pytest.mark.parametrize("arguments, has_mistakes", [("plain 50", False), ("50", True)])
 def test_only_a_plain_simulation_omits_the_mistakes(tmp_path, arguments, has_mistakes):
-    for name in "storage bodies moves domains cold standby cluster".split():
-        (tmp_path / ("sim_" + name)).symlink_to("/bin/echo")
+    for program in table.sim().programs:
+        (tmp_path / program).symlink_to("/bin/echo")
     commands = subprocess.check_output([os.path.join(ROOT, "tests/sim/run"), *arguments.split()],
                                        env={"PATH": os.environ["PATH"], "SIM_BUILD": str(tmp_path)},
                                        text=True)
