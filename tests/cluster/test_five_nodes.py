@@ -36,9 +36,11 @@ def test_two_replicas_of_a_partition_are_replaced_under_load(make_cluster, seed)
     with Load(cluster, 10, seed) as load:
         for _ in range(2):
             load.await_progress()
-            leader = cluster.status()["partitions"][0]["leader"]
-            cluster.kill(leader)
-            cluster.ops("remove", "--node", leader, "--lost")
+            p = cluster.status()["partitions"][0]
+            # The first replacement may already lead, and must survive.
+            lost = next(node for node in (p["leader"], *p["followers"]) if node != 6)
+            cluster.kill(lost)
+            cluster.ops("remove", "--node", lost, "--lost")
             cluster.add()
         load.await_progress()
     assert set().union(*holders(cluster)) == set(cluster.ids()) > {6, 7}
