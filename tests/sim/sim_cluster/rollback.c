@@ -74,21 +74,36 @@ static void copy_disks(struct world *w)
 		copy_disk(w, any_member(w));
 }
 
-/* The cases that the manual lists as undetectable. */
+static enum replica_origin find_origin(const struct sim_node *n)
+{
+	const struct sim_disk *d = &n->disk;
+
+	if (n->etcd_boot == 0 || (d->stopped_boot == n->etcd_boot && d->boots[1] == n->etcd_boot))
+		return ORIGIN_CLEAN_STOP;
+	for (unsigned i = 0; i < BOOTS_REMEMBERED; i++)
+		if (d->boots[i] == n->etcd_boot)
+			return ORIGIN_CRASH;
+	return ORIGIN_OUTDATED;
+}
+
+/* The cases that the manual lists as undetectable. A member with an outdated disk counts as damaged
+ * (D2), even if that disk happens to hold every committed entry. */
 static bool is_undetectable(const struct world *w)
 {
-	unsigned old = 0;
+	unsigned old = 0, outdated = 0;
 
 	for (unsigned i = 1; i <= w->node_count; i++) {
 		const struct sim_node *n = &w->nodes[i];
 
 		old += n->disk.old;
+		outdated += !n->disk.old && configuration_has_member(&w->etcd, n->id) &&
+			    find_origin(n) == ORIGIN_OUTDATED;
 		if (n->disk.old && n->disk.stopped_boot == n->etcd_boot)
 			return true; /* it has run since its clean stop, but never reached etcd */
 		if (n->disk.old && w->etcd.follower_count == 0 && w->etcd.leader.v == i)
 			return true;
 	}
-	return old > 1;
+	return old > 0 && old + outdated > 1;
 }
 
 static void put_back(struct world *w)
@@ -178,18 +193,6 @@ void rollback_on_start(struct sim_node *n)
 
 	memmove(d->boots + 1, d->boots, (BOOTS_REMEMBERED - 1) * sizeof(d->boots[0]));
 	d->boots[0] = n->boot;
-}
-
-static enum replica_origin find_origin(const struct sim_node *n)
-{
-	const struct sim_disk *d = &n->disk;
-
-	if (n->etcd_boot == 0 || (d->stopped_boot == n->etcd_boot && d->boots[1] == n->etcd_boot))
-		return ORIGIN_CLEAN_STOP;
-	for (unsigned i = 0; i < BOOTS_REMEMBERED; i++)
-		if (d->boots[i] == n->etcd_boot)
-			return ORIGIN_CRASH;
-	return ORIGIN_OUTDATED;
 }
 
 void rollback_register(struct world *w, struct sim_node *n)
