@@ -172,6 +172,9 @@ add_custom_target(proto_sources DEPENDS ${PROTO_OUT} ${PROTO_FIELDS})
 add_library(tm_proto STATIC ${PROTO_OUT})
 add_dependencies(tm_proto proto_sources)
 target_compile_options(tm_proto PRIVATE -w)
+if(TIDEMARK_FUZZ) # protobuf-c calls each message's init function through one pointer type.
+	target_compile_options(tm_proto PRIVATE -fno-sanitize=function)
+endif()
 target_include_directories(tm_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
 target_link_libraries(tm_proto PUBLIC PkgConfig::LIBS)
 
