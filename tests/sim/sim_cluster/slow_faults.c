@@ -125,6 +125,10 @@ uint64_t slow_fault_plan(struct world *w)
 
 	f->delay = may_exceed_r4 && per_mille(w, 400) ? between(w, SECOND, from_seconds(4))
 						      : between(w, from_ms(300), from_ms(900));
+	/* A late copy of a refusal makes its sender a learner if the log no longer reaches back to
+	 * it (R7). That must not be mistaken for a verdict on slowness. */
+	if (f->kind == SLOW_FAULT_ALL_DISKS)
+		w->keeps = 100000;
 	world_event(w, EV_SLOW_FAULT, begins);
 	world_event(w, EV_SLOW_LOOK, begins + from_ms(LOOK_MILLISECONDS));
 	return begins + from_seconds(600);
