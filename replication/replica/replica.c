@@ -394,6 +394,8 @@ static void on_written(struct replica *r, const struct replica_input *in)
 		r->durable = end;
 	if (in->adopted > r->adopted_durable)
 		r->adopted_durable = in->adopted;
+	if (in->ticket >= r->repair_ticket)
+		r->repair_ticket = 0;
 }
 
 static void advance(struct replica *r, struct replica_out *out)

@@ -226,6 +226,7 @@ struct replica {
 	enum replica_state state;
 	bool damaged;                /* R11 */
 	log_seq mark;                /* ... until it has acknowledged this */
+	uint64_t repair_ticket;      /* ... Acks wait for this write of the repair; 0: none */
 	node_id heir;                /* R9: would lead, and who has shown to have more; 0: nobody */
 	bool accept_loss;            /* ... or nobody else has it, and people say: go on */
 	uint64_t began;              /* the version that it found at its start */

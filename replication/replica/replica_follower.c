@@ -141,6 +141,8 @@ static void acknowledge(struct replica *r, struct replica_out *out)
 
 	if (!r->owes_ack || !replica_speaks(r) || (seq.v < r->verified.v && seq.v <= r->acked.v))
 		return;
+	if (r->repair_ticket != 0) /* R11 */
+		return;
 	struct replica_message *m = replica_send(r, MESSAGE_ACK, r->config.leader, out);
 
 	if (m == NULL)

@@ -460,4 +460,5 @@ void damage_heal(struct replica *r, struct replica_out *out)
 		return;
 	r->damaged = false;
 	replica_writes(r, out)->adopt = r->adopted;
+	r->repair_ticket = out->write.ticket;
 }

@@ -460,6 +460,39 @@ START_TEST(a_follower_says_what_its_leader_lacks)
 }
 END_TEST
 
+/* R9, R11: the Ack can make it the only member, which must not be damaged after a crash. */
+START_TEST(a_repair_is_durable_before_it_is_acknowledged)
+{
+	struct log_versions log = { 0 };
+	struct scene s = { .now_ms = START_MS };
+	struct configuration c = { .version = VERSION + 1, .leader = { 2 }, .learner = { 1 } };
+	struct replica_message m = {
+		.kind = MESSAGE_APPEND,
+		.from = { 2 },
+		.to = { 1 },
+		.config = c,
+		.prev = { { 1 }, VERSION },
+		.last = { 1 },
+	};
+
+	log_versions_add(&log, VERSION);
+	log_versions_add(&log, VERSION);
+	start(&s, (struct replica_start){
+			  .adopted = VERSION, .mark = { { 3 }, VERSION }, .log = &log });
+	step(&s,
+	     (struct replica_input){ .kind = INPUT_CONFIG, .config = config_of(VERSION, 2, 1, 3) });
+	step(&s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
+	sync_scene(&s);
+	ck_assert(s.r.damaged);
+	step(&s, (struct replica_input){ .kind = INPUT_MESSAGE, .message = &m });
+	ck_assert(s.out.write.ticket != 0 && !s.out.write.keep_mark);
+	ck_assert_uint_eq(s.out.send_count, 0);
+	sync_scene(&s);
+	ck_assert(s.out.send_count == 1 && s.out.sends[0].kind == MESSAGE_ACK);
+	ck_assert(!s.out.sends[0].damaged && s.out.sends[0].end.seq.v == 2);
+}
+END_TEST
+
 /* I3: what is committed here is another entry than its leader has. */
 START_TEST(a_leader_that_contradicts_is_not_followed)
 {
@@ -504,6 +537,7 @@ int main(void)
 	tcase_add_test(c, a_learner_with_more_leads_if_no_follower_can_know_better);
 	tcase_add_test(c, who_has_proposed_something_since_its_start_leads_on);
 	tcase_add_test(c, a_follower_says_what_its_leader_lacks);
+	tcase_add_test(c, a_repair_is_durable_before_it_is_acknowledged);
 	tcase_add_test(c, a_leader_that_contradicts_is_not_followed);
 	tcase_add_test(c, it_starts_after_very_many_failovers);
 	tcase_add_test(c, an_uncommitted_log_gives_way_to_a_snapshot);
