@@ -3,6 +3,8 @@
  * rest (N12, R24, G13). If all nodes are slow, or one merely stalls, nothing may move. */
 #include "tests/sim/sim_cluster/world.h"
 
+#include <glib.h>
+
 enum {
 	BEGIN_SECONDS = 15,
 	SERVE_SECONDS = 20,
@@ -40,17 +42,29 @@ static struct sim_node *another_member(struct world *w)
 	return &w->nodes[takes_leader ? c->leader.v : c->followers[0].v];
 }
 
+/* Returns the time in which the slow node must fetch what it lacks from the leader's log. Each of
+ * its syncs stores about two frames, which are half full on average; this allows for only one. */
+static uint64_t backlog_time(const struct world *w)
+{
+	log_seq last = w->nodes[w->etcd.leader.v].r.log.last;
+	log_seq held = w->nodes[w->slow_fault.node].r.durable;
+	uint64_t entries = MIN(last.v - MIN(last.v, held.v), w->keeps);
+
+	return entries / (w->frame / 2) * w->slow_fault.delay;
+}
+
 /* The slow node must return for the time of the outage. */
 static void restart_another(struct world *w)
 {
 	struct slow_fault *f = &w->slow_fault;
 	struct sim_node *n = another_member(w);
 	uint64_t length = between(w, from_seconds(3), from_seconds(20));
+	uint64_t backlog = backlog_time(w);
 
 	node_crash(w, n, false);
 	world_event(w, EV_START, length)->from = n->id.v;
-	f->serves_at = w->now + from_seconds(8 + 2 * (uint64_t)w->snapshot_seconds);
-	f->rests_at = w->now + length + from_seconds(SERVE_SECONDS);
+	f->serves_at = w->now + from_seconds(8 + 2 * (uint64_t)w->snapshot_seconds) + backlog;
+	f->rests_at = w->now + length + from_seconds(SERVE_SECONDS) + backlog;
 	/* The leader continues alone, and changes later wait for the slow node's backlog (R7). */
 	if (w->min_insync == 1)
 		f->serves_at = f->rests_at;
