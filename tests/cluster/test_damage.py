@@ -6,7 +6,9 @@ import re
 import pytest
 
 from lib.clusters import OPS_LIMIT, OpsError
+from lib.erasure import run_erase
 from lib.logfiles import newest, used
+from lib.replicas import assert_identical
 from lib.server import with_hooks
 from loads import subjects
 from repairs import MAILS, STOPPED, fill, fill_state, spoil_state, start_as_leader
@@ -78,6 +80,31 @@ def test_who_is_left_alone_goes_on_with_what_it_has(accepting):
         c = cluster.connect(n, a, select="INBOX")
         assert subjects(c) == left
         assert marks(c)[0] > before[0]  # nobody takes it for what there was
+
+
+@pytest.mark.ci
+def test_a_damaged_learner_keeps_its_snapshot(make_cluster):
+    """Its configuration is unchanged, so it writes nothing to its log before the snapshot."""
+    cluster = make_cluster(partitions=1)
+    a = cluster.account()
+    cluster.admin(1).checked("POST", "/cluster/nodes/2", {"state": "aside"})
+    cluster.wait_until(lambda s: s["partitions"][0]["learner"] == 2, what="aside")
+    c = cluster.connect(1, a, select="INBOX")
+    fill(c)
+    cluster.wait_healthy()
+    cluster.ops("stop", "--node", 2)
+    lose_the_end(cluster, 2)
+    os.remove(os.path.join(cluster.data(2), "marks"))
+    erased = cluster.account().name
+    cluster.admin(1).delete(erased)
+    run_erase(cluster.admin(1), erased)  # This truncates the logs, so the node needs a snapshot.
+    cluster.start(2)
+    cluster.wait_for_log(2, lambda log: "snapshot installed" in log, what="a snapshot")
+    cluster.admin(1).checked("POST", "/cluster/nodes/2", {"state": "not-aside"})
+    cluster.wait_until(lambda s: len(s["partitions"][0]["followers"]) == 2, what="in sync")
+    fill(c)
+    assert_identical(cluster)
+    assert cluster.log(2).count("snapshot installed") == 1
 
 
 def lead_with_spoilt_state(cluster, account, node):
