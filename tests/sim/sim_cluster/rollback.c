@@ -86,24 +86,26 @@ static enum replica_origin find_origin(const struct sim_node *n)
 	return ORIGIN_OUTDATED;
 }
 
-/* The cases that the manual lists as undetectable. A member with an outdated disk counts as damaged
- * (D2), even if that disk happens to hold every committed entry. */
+/* Returns true in the cases in which the manual says that a rollback loses changes. An outdated
+ * disk counts as damaged (D2), even if it happens to hold every committed entry. */
 static bool is_undetectable(const struct world *w)
 {
-	unsigned old = 0, outdated = 0;
+	bool has_old_member = false;
+	unsigned old = 0, bad_members = 0;
 
 	for (unsigned i = 1; i <= w->node_count; i++) {
 		const struct sim_node *n = &w->nodes[i];
+		bool is_member = configuration_has_member(&w->etcd, n->id);
 
 		old += n->disk.old;
-		outdated += !n->disk.old && configuration_has_member(&w->etcd, n->id) &&
-			    find_origin(n) == ORIGIN_OUTDATED;
+		has_old_member = has_old_member || (is_member && n->disk.old);
+		bad_members += is_member && (n->disk.old || find_origin(n) == ORIGIN_OUTDATED);
 		if (n->disk.old && n->disk.stopped_boot == n->etcd_boot)
 			return true; /* it has run since its clean stop, but never reached etcd */
 		if (n->disk.old && w->etcd.follower_count == 0 && w->etcd.leader.v == i)
 			return true;
 	}
-	return old > 0 && old + outdated > 1;
+	return old > 1 || (has_old_member && bad_members > 1);
 }
 
 static void put_back(struct world *w)

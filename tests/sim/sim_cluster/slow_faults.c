@@ -42,8 +42,8 @@ static struct sim_node *another_member(struct world *w)
 	return &w->nodes[takes_leader ? c->leader.v : c->followers[0].v];
 }
 
-/* Returns the time in which the slow node must fetch what it lacks from the leader's log. Each of
- * its syncs stores about two frames, which are half full on average; this allows for only one. */
+/* Returns the time in which the slow node must fetch what it lacks from the leader's log. A sync
+ * usually stores two frames, which are half full on average. This assumes one frame per sync. */
 static uint64_t backlog_time(const struct world *w)
 {
 	log_seq last = w->nodes[w->etcd.leader.v].r.log.last;
@@ -54,12 +54,11 @@ static uint64_t backlog_time(const struct world *w)
 }
 
 /* The slow node must return for the time of the outage. */
-static void restart_another(struct world *w)
+static void restart_another(struct world *w, uint64_t backlog)
 {
 	struct slow_fault *f = &w->slow_fault;
 	struct sim_node *n = another_member(w);
 	uint64_t length = between(w, from_seconds(3), from_seconds(20));
-	uint64_t backlog = backlog_time(w);
 
 	node_crash(w, n, false);
 	world_event(w, EV_START, length)->from = n->id.v;
@@ -106,13 +105,18 @@ void slow_fault_on_event(struct world *w)
 			w, EV_SLOW_FAULT,
 			between(w, from_seconds(15), from_seconds(n->disk.sync_time ? 30 : 90)));
 		return;
-	case SLOW_FAULT_AND_RESTARTS:
+	case SLOW_FAULT_AND_RESTARTS: {
+		/* It also delays the next restart, so that the checks resume in between. */
+		uint64_t backlog = is_first ? 0 : backlog_time(w);
+
 		if (is_first)
 			set_disk(w, n, true);
 		else
-			restart_another(w);
-		world_event(w, EV_SLOW_FAULT, between(w, from_seconds(60), from_seconds(90)));
+			restart_another(w, backlog);
+		world_event(w, EV_SLOW_FAULT,
+			    backlog + between(w, from_seconds(60), from_seconds(90)));
 		return;
+	}
 	case SLOW_FAULT_STARVED: /* It runs 5 % of the time, which may be too little for etcd. */
 		n->etcd_cut_until = w->seed % 2 == 0 ? w->now + 2 * f->delay : 0;
 		n->paused_until = w->now + f->delay;
@@ -139,8 +143,8 @@ uint64_t slow_fault_plan(struct world *w)
 
 	f->delay = may_exceed_r4 && per_mille(w, 400) ? between(w, SECOND, from_seconds(4))
 						      : between(w, from_ms(300), from_ms(900));
-	/* A late copy of a refusal makes its sender a learner if the log no longer reaches back to
-	 * it (R7). That must not be mistaken for a verdict on slowness. */
+	/* A late copy of a refusal makes its sender a learner if the leader's log no longer has the
+	 * position that it reports. That must not be mistaken for a verdict on slowness. */
 	if (f->kind == SLOW_FAULT_ALL_DISKS)
 		w->keeps = 100000;
 	world_event(w, EV_SLOW_FAULT, begins);
