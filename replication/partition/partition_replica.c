@@ -424,7 +424,7 @@ void partition_on_installed(struct partition *p, struct log_pos pos, struct pgen
 	p->flush.p = pgen;
 	p->fresh = true; /* S11 */
 	p->keep = (struct log_keep){ 0 };
-	p->begin = false; /* The installer has begun the log anew at `pos` (S9). */
+	p->begin = false; /* The installer has reset the log to `pos` (S9). */
 	tail_reset(&p->tail, pos.seq);
 	p->apply_next = (log_seq){ pos.seq.v + 1 };
 	log_info(pos.seq.v == 0 ? "surplus replica deleted" : "snapshot installed",
