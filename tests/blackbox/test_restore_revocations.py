@@ -288,8 +288,17 @@ def test_a_deleted_account_returns_with_its_last_revocations(site, backups):
     site.ops("restore", ANN, "--into", "--at", first)
     assert site.admits(ANN, "newest")
     site.server.admin.delete(ANN)
-    site.ops("restore", ANN, "--into", "--at", first, "--old-access")
+    said, _ = site.ops("restore", ANN, "--into", "--at", first, "--old-access")
     assert site.admits(ANN, "pw") and site.acl("Work") == {BOB, EVE}
+    assert "existing account" not in said
+
+
+def test_old_access_says_that_an_existing_account_stays_open(site):
+    first = site.backup()
+    site.ask("PUT", PAGE, {"password": "intruder"})
+    said, _ = site.ops("restore", ANN, "--into", "--at", first, "--old-access")
+    assert site.admits(ANN, "intruder")
+    assert "does not change an existing account" in said and "secure " + ANN in said
 
 
 @pytest.mark.parametrize("command", ["restore", "undelete", *slow("restore --at")])

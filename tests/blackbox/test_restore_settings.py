@@ -479,7 +479,7 @@ def test_an_operators_block_is_not_taken_for_an_unfinished_restore(shop):
     shop.ops("backup")
     shop.ask("PUT", "/accounts/joe", {"password": "not stolen"})
     shop.ask("PUT", "/accounts/joe/access", {"blocked": reason})
-    assert "previous password" not in shop.ops("restore", "joe", "--into")[0]
+    assert "recreated the account" not in shop.ops("restore", "joe", "--into")[0]
     assert shop.ask("GET", "/accounts/joe")["blocked"] == reason
 
 

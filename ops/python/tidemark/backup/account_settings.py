@@ -156,4 +156,4 @@ def finish(r: Recreation, account: SavedAccount) -> None:
             "row": row, "entries": [{"name": k, "value": v} for k, v in entries.items()]}})
     else:
         send_singly(r, account.name, row, entries)
-    say("recreated the account %s with its previous password and settings" % account.name)
+    say("recreated the account %s with its password and settings" % account.name)

@@ -13,6 +13,7 @@ from tidemark.backup import old_data
 from tidemark.backup.back import Back, known
 from tidemark.backup.cold_faults import find_pack_losses
 from tidemark.backup.commands import guarded, tell
+from tidemark.backup.exclusion import exclusive_session
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import (Identity, UserFinder, await_identity, find_identity,
                                       identity_of)
@@ -91,7 +92,7 @@ class Rescue:
             raise Trouble("the directory lists this account, but cannot open it")
         with closing(there.account(name)) as then:
             if current := self.current_name(name, identity):
-                with closing(self.here.account(current)) as now:
+                with closing(exclusive_session(self.here, current)) as now:
                     self.add_missing(there, then, now, result, identity)
             elif count := sum(box.state.messages for box in then.mailboxes().values()):
                 why = ("another account has its name now. If that belongs to the same user,"

@@ -19,6 +19,7 @@ from tidemark.backup.commands import guarded, tell
 from tidemark.backup.coverage import listed_as_lacking, lost_after_run, substitutes_for
 from tidemark.backup.deleted_mail import restore_deleted_mail
 from tidemark.backup.everything import restore_all
+from tidemark.backup.exclusion import exclusive_session
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, await_identity, identity_of, name_in_backup
 from tidemark.backup.later import Base, Later
@@ -38,7 +39,7 @@ from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
 from tidemark.account_names import ascii_domain, has_two_spellings, name_key, stored_name
 from tidemark.admin import AdminError, Json
-from tidemark.messages import Trouble, print_json, say
+from tidemark.messages import Trouble, command_of, print_json, say
 from tidemark.progress import Progress
 
 
@@ -168,6 +169,12 @@ class Restoring:
                 "If that restore was interrupted, repeat it with --at and a time before the "
                 "deletion" % (name, time_text(then.created)))
 
+    def warn_if_access_stays(self, name: str) -> None:
+        if self.options.old_access and name_key(name) not in self.recreated:
+            say("%s: warning: --old-access does not change an existing account's passwords and "
+                "shares. To lock out an intruder, run `%s secure %s`"
+                % (name, command_of("account"), name))
+
     def from_run(self, at: int, share: Share, wanted: list[str], is_whole: bool,
                  others: Runs) -> list[str]:
         """Returns the accounts that this run does not have, or of which one of the `others` has a
@@ -206,7 +213,8 @@ class Restoring:
                         % (name, run.node, time_text(at)))
                 self.warn_if_earlier(earlier, current, name)
                 self.warn_if_recreated(earlier, name)
-                then, now = there.account(called[name]), self.here.account(name)
+                self.warn_if_access_stays(name)
+                then, now = there.account(called[name]), exclusive_session(self.here, name)
                 try:
                     self.results.append(self.account(then, now, name, Base(run, reached, {}),
                                                      (earlier, current)))

@@ -8,15 +8,16 @@ from contextlib import contextmanager
 from tidemark.backup.back import MADE, Back, Known, known
 from tidemark.backup.carrying import Carried, carry_into_acl
 from tidemark.backup.elsewhere import Elsewhere, is_in
+from tidemark.backup.exclusion import exclusive_session
 from tidemark.backup.identity import Identity, identity_of, is_name_reused, name_in_backup
 from tidemark.backup.later import Base, Later
 from tidemark.backup.present import Moment, Present
+from tidemark.backup.session import Server
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vanished import Last, Vanished, copied
 from tidemark.backup.vault import Share
 from tidemark.backup.words import counted, number_text, time_text
 from tidemark.migrate.admin import Admin
-from tidemark.migrate.here import Here
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Target, Tidemark
 from tidemark.admin import AdminError
@@ -33,10 +34,10 @@ class Reviving:
     base: Base                   # likewise
     earlier: Identity            # of the account in it
 
-    def __init__(self, program: str, here: Here, account: str, folders: set[str],
+    def __init__(self, program: str, here: Server, account: str, folders: set[str],
                  shares: Callable[[], list[Share]]) -> None:
         self.program, self.here, self.account, self.folders = program, here, account, folders
-        self.now = here.account(account)
+        self.now = exclusive_session(here, account)
         self.identity = identity_of(here.admin, account)
         self.shares = shares
         self.carried = Carried()

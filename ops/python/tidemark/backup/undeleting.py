@@ -24,7 +24,6 @@ from tidemark.backup.vault import Share, Vault
 from tidemark.backup.words import counted, span_of, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import page_of
-from tidemark.migrate.here import Here
 from tidemark.admin import AdminError
 from tidemark.messages import Trouble, say
 
@@ -119,7 +118,7 @@ def copy_back_command(options: argparse.Namespace, account: str, folder: str, at
     return "%s %s" % (os.environ["ME"].replace("undelete", "restore"), shlex.join(words))
 
 
-def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: str,
+def undelete(options: argparse.Namespace, here: Server, backups: Backups, name: str,
              since: float) -> Undeleting:
     try:
         reviving = Reviving(options.program, here, name, {f.lower() for f in options.folder},
@@ -136,6 +135,8 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
         if backups.there() or not (advice := backups.advice(name)):
             raise
         raise Trouble("%s; %s" % (e, advice)) from e
+    finally:
+        reviving.now.close()
     if not (found.is_sure and backups.there()) and (advice := backups.advice(name)):
         if found.is_sure:
             say("%s: to search further, %s" % (name, advice))

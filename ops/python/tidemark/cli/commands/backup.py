@@ -20,9 +20,10 @@ COMMAND = Command(
                   can copy the directory elsewhere at any time, even while a backup is running.
                   Only the directory's owner can read it.""", default=BACKUP_DIRECTORY),
            Option("--keep", "DAYS", """Delete backups older than DAYS days, but never the
-                  newest backup (default: keep all backups). You can add a unit, as in 8weeks
-                  or 6months. If old mail is in an object store and DAYS exceeds cold.keep
-                  minus three days, the command makes the backup and then exits with 2.""",
+                  newest backup (default: 0, which keeps all). You can add a unit, as in
+                  8weeks or 6months. If old mail is in an object store and DAYS exceeds
+                  cold.keep minus three days, the command makes the backup and then exits
+                  with 2.""",
                   default="0"),
            Option("--check", "", """Read all backups, and report damaged or missing files and
                   messages."""),

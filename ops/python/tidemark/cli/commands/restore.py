@@ -42,7 +42,8 @@ COMMAND = Command(
                   else is changed."""),
            Option("--old-access", "", """Restore passwords, tokens, roles, blocks and shares
                   exactly as they were, instead of keeping later revocations. Use it if an
-                  intruder made the later changes.""", yields=True),
+                  intruder made the later changes. It applies only to what the command
+                  recreates: a server, an account or a folder.""", yields=True),
            Option("--to", "DATA", "Restore the whole server into this new data directory."),
            Option("--cluster", "ID", """With --to: use only the backups of this cluster or
                   standalone server. Without --cluster or --at, the command lists the
