@@ -184,10 +184,11 @@ def test_a_lost_node_takes_no_member_of_etcd_from_its_successor(tmp_path, comman
     (tmp_path / "etc/lock-out").mkdir()
     m.write("etc/lock-out/node", "2 10.0.0.2\n")
     m.write("etc/lock-out/first", "")
-    m.write("page", json.dumps({"nodes": [
-        {"id": 2, "address": "10.0.0.2:7143", "state": "removed"},
-        {"id": 3, "address": "10.0.0.1:7143", "state": "member"},
-        {"id": 4, "address": "10.0.0.%d:7143" % (2 if replaced else 4), "state": "member"}]}))
+    m.write("page", json.dumps({"node": 3, "nodes": [
+        {"id": 2, "address": "10.0.0.2:7143", "state": "removed", "here": False},
+        {"id": 3, "address": "10.0.0.1:7143", "state": "member", "here": True},
+        {"id": 4, "address": "10.0.0.%d:7143" % (2 if replaced else 4), "state": "member",
+         "here": True}]}))
     m.run(command, """
 from tidemark.node import lock_out
 lock_out.invite = lock_out.LockSteps.run = lock_out.replace_secret = nothing""")

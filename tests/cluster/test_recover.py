@@ -304,6 +304,19 @@ def test_what_is_chosen(reports, chosen, missing, loses):
     assert c.version == 7
 
 
+@pytest.mark.parametrize("others,chosen,damaged", [
+    ({}, [3], True),
+    ({4: said(7, 2, 1, 3, last=0, last_version=0)}, [3], True),  # It never had the partition.
+    ({4: said(7, 2, 1, 3, last=6)}, [4], False),                 # A former member has as much.
+    ({1: said(7, 2, 1, 3, damaged=True, state="stopped")}, [3], True),
+    ({n: said(7, 2, 1, 3, damaged=True, state="stopped") for n in (1, 3)}, [], False),
+])
+def test_the_longest_damaged_log_is_the_last_resort(others, chosen, damaged):
+    reports = {1: said(7, 2, 1, 3, last=5, damaged=True), 3: said(7, 2, 1, 3, last=6, damaged=True)}
+    c = recovery.Partition(0, {**reports, **others}, [1, 2, 3], 2).choose()
+    assert (c.members, c.damaged, c.loses) == (chosen, damaged, True)
+
+
 @pytest.mark.parametrize("least,growing,missing", [(1, False, [2]), (3, True, [2]), (2, False, [])])
 def test_a_learner_that_is_away_may_have_answered_alone_since(least, growing, missing):
     reports = {1: said(7, 1, learner=2, growing=growing), 3: said(4, 1)}

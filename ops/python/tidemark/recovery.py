@@ -7,6 +7,9 @@ each of them reports and none has adopted a newer one: to commit anything in a n
 them would have had to write that down before (rule D3). A node that does not report, is damaged, or
 came back with a disk of before, is no member afterwards, and joins again. Versions go on above all
 that there ever were.
+
+The exception is a damaged log that is longer than every intact one. Its node becomes the only
+member, and serves the partition once the operator has started it with --accept-loss (R11).
 """
 from __future__ import annotations
 
@@ -71,6 +74,7 @@ class Choice:
     growing: bool = False  # it never had the members that a change needs, and went on without
     loss: int = 0        # the version of an earlier recovery that did; perhaps they are not yet
     former: list[list[int]] = dataclasses.field(default_factory=list)  # [node, version]
+    damaged: bool = False  # its only member has lost the end of its log
 
     @property
     def loses(self) -> bool:
@@ -151,6 +155,11 @@ class Partition:
         none of its members is here. If all logs are the same, each node with one has everything."""
         ends = {n: end(p) for n, p in self.said.items() if not p.get("damaged")}
         best = max(ends.values(), default=(0, 0))
+        cut = {n: end(p) for n, p in sorted(self.said.items()) if lost_its_end(p)}
+        # Nodes that never had the partition report an intact, empty log.
+        if cut and (not ends or max(cut.values()) > best):
+            return Choice(self.number, self.adopted, [max(cut, key=lambda n: cut[n])], missing,
+                          damaged=True)
         have = sorted(n for n, e in ends.items() if e == best)
         others = [n for n, e in ends.items() if e not in (best, (0, 0))]
         turn = self.number % max(len(have), 1)
@@ -309,9 +318,11 @@ def decide(reports: Reports, accept_loss: bool, alone: bool) -> list[Choice]:
         raise Trouble("no node is responding, so the state of the partitions is unknown")
     gone = [c.partition for c in choices if not c.members]
     if gone:
-        raise Trouble("none of the reporting nodes has a replica of these partitions: %s" %
+        raise Trouble("none of the reporting nodes has a usable replica of these partitions: %s" %
                       some(gone))
     why = uncertain(choices, reports, alone)
+    if damaged := [c.partition for c in choices if c.damaged]:
+        why = "the best replica of partition %s is damaged, and %s" % (some(damaged), why)
     if why and not accept_loss:
         raise Trouble("%s. To continue and possibly lose changes, pass --accept-loss" % why)
     if why:
@@ -322,13 +333,25 @@ def decide(reports: Reports, accept_loss: bool, alone: bool) -> list[Choice]:
     return choices
 
 
-def rows_of(uuid: str, processes: Json, accept_loss: bool,
-            alone: bool) -> Iterator[tuple[str, str]]:
-    """All of etcd for the cluster `uuid`, in the order in which it is to be written. `alone`: the
-    other nodes cannot be asked from here. Trouble, before the first row, if something is
-    missing."""
+def damaged_leaders(choices: list[Choice]) -> list[int]:
+    return sorted({c.members[0] for c in choices if c.damaged})
+
+
+def restart_advice(nodes: list[int]) -> str:
+    """Returns what remains to do for nodes that are the only members of damaged partitions."""
+    return "the damaged partitions stay unavailable until you start %s once with --accept-loss; " \
+        'see the manual: troubleshooting.md, "Accepting a loss"' % " and ".join(
+            "node %d" % n for n in nodes)
+
+
+def rows_of(uuid: str, processes: Json, accept_loss: bool) -> Iterator[tuple[str, str]]:
+    """Returns the rows of encoded(), for a command that cannot ask the other nodes itself. Raises
+    Trouble, before the first row, if something is missing."""
     reports = Reports(Cluster(processes))
-    return encoded(uuid, reports, decide(reports, accept_loss, alone))
+    choices = decide(reports, accept_loss, alone=True)
+    if nodes := damaged_leaders(choices):
+        say("after the recovery, " + restart_advice(nodes))
+    return encoded(uuid, reports, choices)
 
 
 def rows_of_survivor(uuid: str, processes: Json) -> Iterator[tuple[str, str]]:
@@ -343,5 +366,6 @@ def rows_of_survivor(uuid: str, processes: Json) -> Iterator[tuple[str, str]]:
 
 
 def encoded(uuid: str, reports: Reports, choices: list[Choice]) -> Iterator[tuple[str, str]]:
+    """Yields all of etcd for the cluster `uuid`, in the order in which it is to be written."""
     for key, value in reports.values(choices, int(time.time() * 1000)):
         yield "/tidemark/%s/%s" % (uuid, key), json.dumps(value, separators=(",", ":"))

@@ -8,6 +8,7 @@ import os
 from tidemark import placement
 from tidemark.cluster.cluster import Cluster, find_binary
 from tidemark.cluster.said import Said
+from tidemark.last_replica import require_intact_survivor
 from tidemark.machine import read, write
 from tidemark.messages import Trouble, Usage, say
 from tidemark.output import REPORTED, print_result
@@ -130,7 +131,11 @@ def wish_gone(cluster: Cluster, node: int, is_lost: bool) -> None:
     if cluster.nodes.process(node).runs():
         raise Trouble("node %d is still running; use --lost only for a node that is permanently "
                       "lost" % node)
-    insist(NOTICE_SECONDS, lambda: cluster.wish(node, "lost"))
+
+    def declare() -> None:
+        require_intact_survivor(cluster.place.processes(), node)
+        cluster.wish(node, "lost")
+    insist(NOTICE_SECONDS, declare)
 
 
 def remove(cluster: Cluster, said: Said) -> int:

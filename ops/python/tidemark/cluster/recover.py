@@ -5,15 +5,16 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
+from tidemark import cluster_state
 from tidemark.cluster.cluster import Cluster
 from tidemark.cluster.said import Said
 from tidemark.machine import write
 from tidemark.messages import Trouble, say
 from tidemark.output import print_result
-from tidemark.recovery import rows_of
+from tidemark.recovery import Choice, Reports, damaged_leaders, decide, encoded, restart_advice
 
 
-def known_rows(cluster: Cluster, accept_loss: bool) -> list[tuple[str, str]]:
+def decided(cluster: Cluster, accept_loss: bool) -> tuple[Reports, list[Choice]]:
     """What the new etcd shall hold. The nodes are asked first: when something is missing, nothing
     has changed yet. If etcd answered them, others could take over meanwhile."""
     place = cluster.place
@@ -21,7 +22,8 @@ def known_rows(cluster: Cluster, accept_loss: bool) -> list[tuple[str, str]]:
     for m in paused:
         place.etcds.pause(m)
     try:
-        return list(rows_of(place.made.uuid, place.processes(), accept_loss, alone=False))
+        reports = Reports(cluster_state.Cluster(place.processes()))
+        return reports, decide(reports, accept_loss, alone=False)
     except BaseException:
         for m in paused:
             place.etcds.resume(m)
@@ -51,7 +53,8 @@ def recover(cluster: Cluster, said: Said) -> int:
     if not place.made.etcd:
         raise Trouble("the %s command requires a cluster that was created with at least two nodes" %
                       said.verb)
-    rows = known_rows(cluster, "--accept-loss" in said.flags)
+    reports, choices = decided(cluster, "--accept-loss" in said.flags)
+    rows = list(encoded(place.made.uuid, reports, choices))
     write(place.file("recovered"), "".join("%s %s\n" % row for row in rows), 0o600)
     say("creating a new etcd")
     for m in place.members:
@@ -61,6 +64,10 @@ def recover(cluster: Cluster, said: Said) -> int:
     cluster.start_etcd()
     place.etcd().put_all(rows)
     accept(cluster)
+    if nodes := damaged_leaders(choices):
+        raise Trouble("etcd is rebuilt, but %s. In this cluster, stop the node, and run "
+                      "`ops/cluster start` for it with TIDEMARK_ARGS=--accept-loss in the "
+                      "environment" % restart_advice(nodes))
     cluster.wait(120, "serving")
     print_result(place.processes(states=False), "Rebuilt etcd; the cluster serves mail again.")
     return 0

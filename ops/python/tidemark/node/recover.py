@@ -69,8 +69,7 @@ def recover(node: Node, said: Said, member: EtcdMember) -> None:
                       "recovery. To recover a partition anyway, first run `systemctl stop "
                       "tidemark-etcd` on every machine")
     # What is missing is said before anything has changed.
-    rows = list(rows_of(machine.uuid(), reported(node.admin.at, said.reports), said.accept_loss,
-                        alone=True))
+    rows = list(rows_of(machine.uuid(), reported(node.admin.at, said.reports), said.accept_loss))
     create_etcd(node, member, rows)
 
 

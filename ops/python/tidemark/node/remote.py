@@ -47,7 +47,7 @@ def run_recover(node: ApiNode, said: Said) -> int:
             raise Trouble("etcd already has this cluster. If it was restored from a backup, first "
                           "delete the keys /tidemark/%s/" % page["cluster"])
         etcd.put_all(list(rows_of(page["cluster"], reported(node.admin.at, said.reports),
-                                  said.accept_loss, alone=True)))
+                                  said.accept_loss)))
     except Silent as e:
         raise Trouble("the request to etcd failed: %s" % e) from e
     say("etcd is rebuilt; the nodes use it within a few seconds")

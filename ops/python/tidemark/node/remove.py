@@ -3,9 +3,11 @@ from __future__ import annotations
 
 from tidemark.node.etcd_member import (EtcdMember, members_of, refresh_configuration,
                                        remove_member, witness_of)
+from tidemark.last_replica import require_intact_survivor
 from tidemark.messages import Trouble, say
 from tidemark.node.leaving import forget_cluster
 from tidemark.node.node import ApiNode, Node, Said
+from tidemark.node_reports import known_to
 from tidemark.waiting import insist
 
 DAY = 86400
@@ -31,7 +33,11 @@ def declare_lost(node: ApiNode, lost: int) -> str:
     if not address:
         raise Trouble("there is no node %d" % lost)
     waiting = [p for p in node.page().get("partitions", []) if p.get("awaited") == [lost]]
-    insist(NOTICE_SECONDS, lambda: node.wish(lost, "lost"))
+
+    def declare() -> None:
+        require_intact_survivor({"nodes": known_to(node.admin.at, ask_others=True)}, lost)
+        node.wish(lost, "lost")
+    insist(NOTICE_SECONDS, declare)
     if waiting:
         say("the partitions that waited for node %d continue without it. Their mailboxes get a new "
             "UIDVALIDITY, because that node may have had newer changes" % lost)

@@ -17,7 +17,7 @@ from tidemark.node import recover
 from tidemark.node.etcd_member import EtcdMember, node_rows
 from tidemark.node.node import START_SECONDS, Node, Said, show
 from tidemark.node.report import MISS_SECONDS, misses_etcd
-from tidemark.recovery import members, reported, rows_of_survivor
+from tidemark.recovery import lost_its_end, members, reported, restart_advice, rows_of_survivor
 from tidemark.waiting import wait_for
 
 CONNECT_SECONDS = 2
@@ -41,6 +41,8 @@ def run(node: Node, said: Said) -> int:
     recover.finish(node, member)
     if not wait_for(START_SECONDS, lambda: is_alone(node)):
         raise Trouble("the node does not use the new etcd; see `ops/status`")
+    if any(map(lost_its_end, node.page()["partitions"])):
+        raise Trouble("this node has taken over, but " + restart_advice([node.id()]))
     node.wait_until("serving", START_SECONDS)
     say("this node now serves all mail, from a single disk. When the other machine is back, run "
         "`ops/node rejoin` there. To replace it instead, run `ops/node token` here")

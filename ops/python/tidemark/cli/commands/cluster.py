@@ -89,8 +89,8 @@ COMMAND = Command(
           "Removes a drained node from the cluster." + NEEDS_ETCD, (),
           (NODE,
            Option("--lost", "", """Remove a node that is permanently lost. The command refuses
-                  if one of the node's partitions has no replica on a running node; use
-                  `recover` in that case.""")), PROCESSES),
+                  if one of the node's partitions has no intact replica on a running node;
+                  use `recover` in that case.""")), PROCESSES),
      Verb("rotate-key", "replace the cluster key", "cluster.keys:rotate",
           "Replaces the cluster key without interrupting service." + NEEDS_ETCD),
      Verb("recover", "rebuild etcd from the nodes", "cluster.recover:recover",
@@ -101,7 +101,9 @@ COMMAND = Command(
           node and stops.""", (),
           (Option("--accept-loss", "", """Continue without those changes. The missing node
                   rejoins when it is started again. Mailboxes get a new UIDVALIDITY if clients
-                  may have seen changes that are now lost."""),), PROCESSES),
+                  may have seen changes that are now lost. If only damaged replicas of a
+                  partition remain, the command rebuilds etcd, names the node to start once with
+                  --accept-loss, and exits with status 1."""),), PROCESSES),
      Verb("finalize", "complete an upgrade", "cluster.verbs:finalize",
           """Completes an upgrade after all nodes run the new version. The cluster may then
           store data that the old version cannot read, so you can no longer downgrade."""

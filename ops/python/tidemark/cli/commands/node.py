@@ -131,8 +131,8 @@ COMMAND = Command(
           "Removes this machine from the cluster. You must drain the node first.", (),
           (Option("--witness", "", "Instead, remove the cluster's witness."),
            Option("--lost", "ID", """Instead, remove node ID, whose machine is permanently
-                  lost. The command refuses to remove a node that holds the last replica of a
-                  partition. For that case, see the manual: troubleshooting.md, "The last
+                  lost. The command refuses to remove a node that holds the last intact replica
+                  of a partition. For that case, see the manual: troubleshooting.md, "The last
                   copy".""", options.number), NODE, API_TOKEN)),
      Verb("etcd", "make this machine an etcd member, or upgrade etcd", "node.etcd:run",
           """Makes this machine an etcd member if etcd has too few members. Every machine
@@ -162,7 +162,7 @@ COMMAND = Command(
           the other machines. If a node without a report may have newer changes, the command
           names that node and stops.""", (Word("REPORT", "reports", repeat=True),),
           (Option("--accept-loss", "", """Continue without the changes that only a node without
-                  a report may have."""),
+                  a report may have, or that damaged replicas have lost."""),
            Option("--with", "HOST", """Connect this machine to the new etcd that `recover`
                   created on HOST. Run this command on each of the other machines after
                   `recover` has finished.""", dest="with_host"),
