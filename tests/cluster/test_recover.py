@@ -310,6 +310,8 @@ def test_what_is_chosen(reports, chosen, missing, loses):
     ({4: said(7, 2, 1, 3, last=6)}, [4], False),                 # A former member has as much.
     ({1: said(7, 2, 1, 3, damaged=True, state="stopped")}, [3], True),
     ({n: said(7, 2, 1, 3, damaged=True, state="stopped") for n in (1, 3)}, [], False),
+    ({4: said(7, 2, 1, 3, last=0, last_version=0),
+      **{n: said(7, 2, 1, 3, damaged=True, state="stopped") for n in (1, 3)}}, [], False),
 ])
 def test_the_longest_damaged_log_is_the_last_resort(others, chosen, damaged):
     reports = {1: said(7, 2, 1, 3, last=5, damaged=True), 3: said(7, 2, 1, 3, last=6, damaged=True)}

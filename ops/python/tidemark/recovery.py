@@ -160,6 +160,8 @@ class Partition:
         if cut and (not ends or max(cut.values()) > best):
             return Choice(self.number, self.adopted, [max(cut, key=lambda n: cut[n])], missing,
                           damaged=True)
+        if best == (0, 0) and any(p.get("state") == "stopped" for p in self.said.values()):
+            return Choice(self.number, self.adopted, [], missing)  # Its disk may have everything.
         have = sorted(n for n, e in ends.items() if e == best)
         others = [n for n, e in ends.items() if e not in (best, (0, 0))]
         turn = self.number % max(len(have), 1)
@@ -318,8 +320,8 @@ def decide(reports: Reports, accept_loss: bool, alone: bool) -> list[Choice]:
         raise Trouble("no node is responding, so the state of the partitions is unknown")
     gone = [c.partition for c in choices if not c.members]
     if gone:
-        raise Trouble("none of the reporting nodes has a usable replica of these partitions: %s" %
-                      some(gone))
+        raise Trouble("none of the reporting nodes has a usable replica of these partitions: %s. "
+                      "If one has stopped on a node, repair its disk and restart it" % some(gone))
     why = uncertain(choices, reports, alone)
     if damaged := [c.partition for c in choices if c.damaged]:
         why = "the best replica of partition %s is damaged, and %s" % (some(damaged), why)
