@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from lib.backups import Place, append, mails, rescue
+from lib.backups import Place, append, mails, rescue, save
 from lib.bitflips import LARGE, append_all, bodies, flip_in_mail, random_mail
 from lib.imapc import Client
 from lib.server import Server
@@ -26,13 +26,6 @@ def log_in(server, name="joe"):
     c = Client(server.host, server.ports["imap"])
     c.login(name, "secret")
     return c
-
-
-def save(server, to):
-    server.kill()
-    shutil.copytree(server.data, to, ignore=shutil.ignore_patterns("reserve"))
-    server.start()
-    return to
 
 
 def roll_back(server, saved, old):

@@ -1,13 +1,10 @@
 """Commands that put messages back into one account take turns, so each message returns once."""
 import json
-import os
-import shutil
-import subprocess
+import signal
 
 import pytest
 
-from lib.backups import append, expunge, mails
-from lib.server import ROOT, binary
+from lib.backups import append, expunge, mails, save, start_rescue
 from tidemark.migrate.here import connect
 from tidemark.migrate.tidemark import Tidemark
 
@@ -22,10 +19,7 @@ def emptied(place):
     with place.client() as c:
         append(c, range(COUNT))
     place.ops("backup")
-    place.server.kill()
-    shutil.copytree(place.server.data, place.server.path("old"),
-                    ignore=shutil.ignore_patterns("reserve"))
-    place.server.start()
+    save(place.server, place.server.path("old"))
     with place.client() as c:
         expunge(c)
     return place
@@ -34,11 +28,7 @@ def emptied(place):
 def start(place, command):
     if command != "rescue":
         return place.ops(command, "joe", *["--into"] * (command == "restore"), wait=False)
-    return subprocess.Popen(
-        [os.path.join(ROOT, "ops/rescue"), place.server.path("old"),
-         "--admin", "127.0.0.1:%d" % place.server.admin.port],
-        env=dict(os.environ, TIDEMARKD=binary()), text=True, stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE)
+    return start_rescue(place.server, place.server.path("old"))
 
 
 def running_restore(place, monkeypatch):
@@ -66,6 +56,30 @@ def test_concurrent_commands_add_each_message_once(emptied, monkeypatch, command
     assert sorted(json.loads(out)["added"] for out, _ in outputs) == [0, 0, COUNT]
     with emptied.client() as c:
         assert mails(c)[1] == COUNT
+
+
+@pytest.mark.parametrize("command, change", [("rescue", "deleted and recreated"),
+                                             ("restore", "secured")])
+def test_a_command_stops_if_the_account_changed_while_it_waited(emptied, monkeypatch, command,
+                                                                change):
+    admin, first = emptied.server.admin, running_restore(emptied, monkeypatch)
+    process = start(emptied, command)
+    try:
+        assert any("joe: waiting for `tidemark " in line for line in process.stderr)
+        process.send_signal(signal.SIGSTOP)  # It must not see that the account is missing.
+        first.close()
+        if change == "secured":
+            admin.checked("POST", "/accounts/joe/secure", {"password": "secret"})
+        else:
+            admin.delete("joe")
+            admin.add("joe", "secret")
+        process.send_signal(signal.SIGCONT)
+        _, said = process.communicate(timeout=300)
+    finally:
+        process.kill()
+    with emptied.client() as c:
+        assert mails(c)[1] == 0
+    assert process.returncode == 1 and "joe was %s while" % change in said, said
 
 
 def test_a_command_waits_neither_for_a_user_nor_for_itself(emptied):

@@ -1,6 +1,7 @@
 """A server with backups, and the mail that the tests of backups store and compare."""
 import json
 import os
+import shutil
 import subprocess
 import time
 
@@ -52,14 +53,31 @@ class Place:
         return other.start()
 
 
-def rescue(server, *args, code=0):
-    """Runs ops/rescue for this server, and returns its messages and its result."""
-    done = subprocess.run(
+def start_rescue(server, *args):
+    return subprocess.Popen(
         [os.path.join(ROOT, "ops/rescue"), *args, "--admin", "127.0.0.1:%d" % server.admin.port,
          "--server", "127.0.0.1:%d" % server.ports["imap"]],
-        env=dict(os.environ, TIDEMARKD=binary()), text=True, capture_output=True, timeout=300)
-    assert done.returncode == code, done.stderr
-    return done.stderr, json.loads(done.stdout or "null")
+        env=dict(os.environ, TIDEMARKD=binary()), text=True, stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE)
+
+
+def rescue(server, *args, code=0):
+    """Runs ops/rescue for this server, and returns its messages and its result."""
+    process = start_rescue(server, *args)
+    try:
+        out, said = process.communicate(timeout=300)
+    finally:
+        process.kill()
+    assert process.returncode == code, said
+    return said, json.loads(out or "null")
+
+
+def save(server, to):
+    """Copies the data directory between a crash and a restart."""
+    server.kill()
+    shutil.copytree(server.data, to, ignore=shutil.ignore_patterns("reserve"))
+    server.start()
+    return to
 
 
 def take_copy(admin: Admin) -> None:

@@ -11,8 +11,9 @@ import random
 import time
 
 from tidemark.admin import AdminError, Json
+from tidemark.backup.identity import identity_of
 from tidemark.backup.session import Server, Session
-from tidemark.messages import command_of, say
+from tidemark.messages import Trouble, command_of, say
 from tidemark.migrate.admin import page_of
 from tidemark.terminal import clean
 
@@ -31,8 +32,7 @@ def restoring_sessions(server: Server, name: str) -> list[Json]:
     return [s for s in sessions if s["service"] == "import" and s["program"] in PROGRAMS]
 
 
-def exclusive_session(server: Server, name: str) -> Session:
-    """Waits for the other commands. Later ones wait until the session is closed."""
+def await_turn(server: Server, name: str) -> Session:
     is_announced = False
     while True:
         session = server.account(name)
@@ -48,3 +48,16 @@ def exclusive_session(server: Server, name: str) -> Session:
                        command_of("account"), name))
                 is_announced = True
             time.sleep(random.uniform(*PAUSE_SECONDS))
+
+
+def exclusive_session(server: Server, name: str) -> Session:
+    """Waits for the other commands. Later ones wait until the session is closed. Raises Trouble if
+    the wait has outdated what the caller knows about the account."""
+    before = identity_of(server.admin, name)
+    session = await_turn(server, name)
+    after = identity_of(server.admin, name)
+    if after.is_same(before) and not after.was_secured_since(before):
+        return session
+    session.close()
+    raise Trouble("the account %s was %s while this command waited; repeat the command"
+                  % (name, "secured" if after.is_same(before) else "deleted and recreated"))
