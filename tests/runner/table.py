@@ -25,7 +25,7 @@ MODES = {
                lanes=((0, "variants"),
                       (0, "soak blackbox_variants size gates"),
                       (5, "unit crash"),
-                      (3, "lint sim tsan blackbox"))),
+                      (3, "lint tsan blackbox"))),
     "long": Mode("ops/test long", "asan", packages="build test long"),
 }
 
@@ -81,9 +81,10 @@ LOSSY = {"TIDEMARK_ARGS": "--route lossy"}
 TSAN = {"TSAN_OPTIONS": 'suppressions="{root}/tests/tsan.supp" halt_on_error=0 exitcode=66',
         "G_SLICE": "always-malloc"}
 
-# These take a third of the unit tests' time under ASan.
+# These take about two thirds of the unit tests' time under ASan.
 SLOW_UNITS = ("test_(snapshot|flagging|kv_trouble|readable|kv_rocksdb|generation|history"
-              "|departures)$")
+              "|departures|index_merge|bulk_index|bulk|indexer|placer_disks|kv_large|emails"
+              "|janitor|thousand|cold_rows|email_model)$")
 UNITS_WITHOUT_THREADS = ("test_(imap_|place|tail|replica_wire|replica_stream|mail_|uidset|pages"
                          "|view|ring|config_|seal|etcd_json|storage_keys|lmtp_parse|readable)")
 UNITS_WHERE_THREADS_MEET = ("test_inbox", "test_loop", "test_periodic", "test_ask",
@@ -179,7 +180,6 @@ STAGES = (
     Stage("sim", "Simulated storage, files of bodies and replication under crashes, rollbacks, "
                  "message loss and pauses",
           Row(DAILY, sim("plain 50"), "debug", scope="some seeds"),
-          Row(CI, sim("50"), "debug", scope="inserted bugs"),
           Row(LONG, sim("200"), "debug", "mistakes"),
           *(Row(LONG, sim(*("plain 1250 %d" % (2500 * k + first) for first in (1, 1251))), "debug",
                 "%d/4" % (k + 1)) for k in range(4))),
