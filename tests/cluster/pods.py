@@ -145,7 +145,7 @@ class Pods:
             return (set(nodes) == set(ids) and self.view(pod).get("ready")
                     and sum(n["holds"] for n in nodes.values()) == self.partitions * copies)
         pods = [pod for pod, p in self.processes.items() if pod != "etcd" and p.returncode is None]
-        wait_until(lambda: all(map(is_whole, pods)), step=0.2)
+        wait_until(lambda: all(map(is_whole, pods)), 120 + 2 * self.partitions, step=0.2)
 
     def imap(self, pod):
         c = imapc.Client(self.ip(pod), 1993, tls=imapc.insecure_tls())

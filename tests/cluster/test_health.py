@@ -200,6 +200,7 @@ def test_before_finalize_no_node_counts_as_blocked_and_a_lost_answer_fails_in_ti
     with cut_cluster(partitions=3, program=releases.program(8)) as cluster:
         cluster.env.update(TIDEMARKD=binary(), TIDEMARK_PROTOCOL="9")
         cluster.restart(1)
+        cluster.wait_spread()  # Until then, node 2 may lead a partition that returns to node 1.
         account = cluster.account(owner=2)
         exchange_large_mail(cluster, account, [1])
         wait_for_problems(cluster, 1, [])

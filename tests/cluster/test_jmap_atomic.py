@@ -71,6 +71,7 @@ def test_updates_before_the_cluster_is_finalized(make_cluster):
     cluster.env["TIDEMARKD"] = binary()
     for node in (1, 2):
         cluster.restart(node)
+    cluster.wait_spread()
     for leader in (3, 1):
         account = cluster.account(owner=leader)
         mail, boxes = race_on(cluster, account, (1, 2))
