@@ -10,6 +10,7 @@ from lib.memory import assert_growth_below, resident_bytes
 
 ATTACHMENT_BYTES = 46 << 20  # almost 64 MiB in base64
 MEMORY_BYTES = 32 << 20      # that it may take meanwhile
+LARGE_SECONDS = 300  # for one command on the attachment, under ASan
 
 
 def resident(cluster, node):
@@ -34,14 +35,14 @@ def digest(c, what):
 def test_a_large_attachment_through_every_node(cluster):
     data = random.Random(1).randbytes(ATTACHMENT_BYTES)
     a = cluster.account(owner=1)
-    cluster.connect(1, a).okay("APPEND INBOX ", Lit(
+    cluster.connect(1, a, timeout=LARGE_SECONDS).okay("APPEND INBOX ", Lit(
         b"Subject: large\r\nContent-Type: application/octet-stream\r\n"
         b"Content-Transfer-Encoding: base64\r\n\r\n" +
         base64.encodebytes(data).replace(b"\n", b"\r\n")))
     wanted = len(data), hashlib.sha256(data).digest()
     grown = []
     for n in cluster.ids():
-        c = cluster.connect(n, a, select="INBOX")
+        c = cluster.connect(n, a, select="INBOX", timeout=LARGE_SECONDS)
         size = c.okay("FETCH 1 BINARY.SIZE[1]").one("FETCH").items["BINARY.SIZE[1]"]
         assert size == len(data)
         before = [resident(cluster, m) for m in cluster.ids()]

@@ -25,6 +25,7 @@ def add_keywords(c):
 def test_replication_does_not_repeat_the_configuration(cluster):
     """Two Appends and two Acks with the configuration need over 450 bytes. A busy machine repeats
     messages, so one good round of many short ones is enough."""
+    cluster.wait_spread()  # If the partition moved, node 1 would also have to forward each STORE.
     c, seen = with_one_message(cluster, 1, cluster.account(owner=1)), []
     while len(seen) < 200 and min(seen, default=1000) > 420:
         before = cluster.sent_bytes("control")
