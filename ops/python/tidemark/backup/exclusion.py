@@ -59,5 +59,8 @@ def exclusive_session(server: Server, name: str) -> Session:
     if after.is_same(before) and not after.was_secured_since(before):
         return session
     session.close()
-    raise Trouble("the account %s was %s while this command waited; repeat the command"
-                  % (name, "secured" if after.is_same(before) else "deleted and recreated"))
+    if after.is_same(before):
+        raise Trouble("the account %s was secured while this command waited; repeat the command"
+                      % name)
+    raise Trouble("the account %s was deleted and recreated while this command waited; repeat the "
+                  "command only if the new account belongs to the same user" % name)
