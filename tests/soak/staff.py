@@ -19,13 +19,16 @@ class Employee:
         self.app_password = self.uidvalidity = None
         self.numbers, self.accepted = itertools.count(1), set()
 
-    def visit(self, server):
-        """Receives a message, and logs in with the directory's password."""
+    def receive(self, server):
         subject = b"%s-%d" % (self.uid.encode(), next(self.numbers))
         with sessions.lmtp(server) as c:
             answers = c.deliver([self.name], b"Subject: %s\r\n\r\nHello\r\n" % subject)
             assert [reply.code for reply in answers[1]] == [250], answers
         self.accepted.add(subject)
+
+    def visit(self, server):
+        """Receives a message, and logs in with the directory's password."""
+        self.receive(server)
         uidvalidity = self.check_inbox(server, self.password)
         self.uidvalidity = self.uidvalidity or uidvalidity
         require(uidvalidity == self.uidvalidity, "%s has a new UIDVALIDITY", self.name)
@@ -103,5 +106,6 @@ class Staff:
     def rename(self, employee):
         employee.name = self.new_address()
         self.slapd.replace(user_dn(employee.uid), "mail", employee.name)
-        employee.visit(self.node())
+        employee.receive(self.node())
         eventually(lambda: employee.name not in self.accounts() and "no rename")
+        employee.visit(self.node())  # The rename would have ended an earlier session.
