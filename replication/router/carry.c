@@ -436,7 +436,7 @@ static void send_chunks(struct carry *c, const Tm__CopiesAnswer *a)
 	guid g;
 
 	if (a->n_chunks > 0 && c->line == NULL)
-		c->line = chunk_line_new(c->router, c->to_account, on_stored, c);
+		c->line = chunk_line_new(c->router, c->to_account, c->command_ms, on_stored, c);
 	for (size_t i = 0; i < a->n_chunks; i++) {
 		const Tm__PutChunk *p = a->chunks[i];
 

@@ -19,6 +19,7 @@ struct chunk {
 struct chunk_line {
 	struct router *router;
 	char *account;
+	uint64_t command_ms;
 	void (*answered)(void *data);
 	void *data;
 	struct chunk *spare;
@@ -33,13 +34,14 @@ struct chunk_line {
 	bool dropped; /* only waits for what is outstanding */
 };
 
-struct chunk_line *chunk_line_new(struct router *r, const char *account,
+struct chunk_line *chunk_line_new(struct router *r, const char *account, uint64_t command_ms,
 				  void (*answered)(void *data), void *data)
 {
 	struct chunk_line *l = mem_zalloc(1, sizeof(*l));
 
 	l->router = r;
 	l->account = mem_strdup(account);
+	l->command_ms = command_ms;
 	l->answered = answered;
 	l->data = data;
 	l->failed = TM__OUTCOME__DONE;
@@ -102,7 +104,9 @@ static void chunk_done(struct op_call *call, const Tm__OpResult *result)
 	l->bytes -= c->bytes.bytes;
 	c->next = l->spare;
 	l->spare = c;
-	if (result->outcome != TM__OUTCOME__DONE && l->failed == TM__OUTCOME__DONE)
+	if (result->outcome == TM__OUTCOME__DONE)
+		l->command_ms = 0;
+	else if (l->failed == TM__OUTCOME__DONE)
 		l->failed = failure_of(result->outcome);
 	if (l->count == 0) /* the client may stall */
 		free_spares(l);
@@ -146,6 +150,7 @@ static void chunk_send(struct chunk_line *l, struct chunk *c, struct chunk_id id
 	c->call.op.account = l->account;
 	c->call.op.what_case = TM__OP__WHAT_PUT_CHUNK;
 	c->call.op.put_chunk = &c->put;
+	c->call.command_ms = l->command_ms;
 	c->call.done = chunk_done;
 	c->call.is_late = chunk_is_late;
 	c->put.guid = (ProtobufCBinaryData){ sizeof(id.guid.b), c->sent.id.guid.b };

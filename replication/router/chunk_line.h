@@ -9,8 +9,9 @@
 struct chunk_line; /* opaque */
 
 /* `answered` is called after each chunk that was answered, never from within a call; it may drop
- * the line. */
-struct chunk_line *chunk_line_new(struct router *r, const char *account,
+ * the line. Chunks share the deadline of the command (op_call.command_ms) until one is stored,
+ * because that is progress (O11). */
+struct chunk_line *chunk_line_new(struct router *r, const char *account, uint64_t command_ms,
 				  void (*answered)(void *data), void *data);
 /* What it brings from now on counts for the account, which may have too much already (WASTE). */
 void chunk_line_counts(struct chunk_line *l);

@@ -147,7 +147,8 @@ static void chunk_answered(void *data)
 static struct chunk_line *line_of(struct upload *u)
 {
 	if (u->line == NULL) {
-		u->line = chunk_line_new(u->router, u->account, chunk_answered, u);
+		u->line = chunk_line_new(u->router, u->account, u->owner.command_ms, chunk_answered,
+					 u);
 		if (u->owner.counts)
 			chunk_line_counts(u->line);
 	}

@@ -31,6 +31,7 @@ struct upload_owner {
 	/* It counts for the account, whose owner uploads it (PutChunk). */
 	bool counts;
 	struct memory_payer payer; /* copied */
+	uint64_t command_ms;       /* as in op_call; 0 if no request of the command precedes it */
 };
 
 /* Begin a message of `bytes` (0: not known yet, LMTP) for `account`. `in_chunks` forces chunks

@@ -271,7 +271,8 @@ static void begin_message(struct store *s)
 					    .ready = send_text,
 					    .stored = on_stored,
 					    .payer = { front_options(s->o.front)->memory,
-						       s->o.account } };
+						       s->o.account },
+					    .command_ms = s->command_ms };
 
 	if (file_to_send(s) < 0) {
 		s->message = *s->o.message;

@@ -33,7 +33,7 @@ from lib.outage_requests import (BODY, CHANGE, KINDS, LOCAL, LOGIN, LOOKUP, READ
                                  ROWS, SASL, SERVED, Client)
 from lib.outage_site import ASKED, HOST, MAIL, Site
 from lib.server import ROOT
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 
 SLACK = 9  # seconds, for a busy machine; less than the shortest timeout
 EITHER = "served or refused"
@@ -281,6 +281,8 @@ def test_two_nodes_fail_and_leave_too_few_replicas(make_table, how):
     later = table.prepare(*KINDS)
     interrupt(table.cluster, how, [2, 3])
     table.wait_silent([2, 3])
+    if how == "down":
+        let_time_pass(5, "reads then resume in time for a change to take its next step")
     table.check(READS_MAY_RESUME)
     table.cluster.wait_until(lambda s: all(p["leader"] == ASKED and not p["followers"]
                                            for p in s["partitions"]), 120, "the only replica")

@@ -3,6 +3,7 @@
 #include "replication/router/admission.h"
 #include "replication/router/carry.h"
 #include "replication/router/router_private.h"
+#include "replication/router/upload.h"
 #include "replication/transport/heartbeat.h"
 #include "storage/base/err.h"
 #include "storage/base/loop.h"
@@ -292,6 +293,29 @@ static void on_carried(void *data, const Tm__OpResult *r)
 	on_result(NULL, r);
 }
 
+static void on_uploaded(void *data, Tm__Outcome o)
+{
+	(void)data;
+	has_ended = true;
+	outcome = o;
+}
+
+static struct upload *begin_upload(uint64_t command_ms)
+{
+	const struct upload_owner owner = { .stored = on_uploaded, .command_ms = command_ms };
+
+	has_ended = false;
+	return upload_begin(router, "joe", 0, true, &owner);
+}
+
+static void put_chunk(struct upload *u)
+{
+	static char bytes[MESSAGE_CHUNK_BYTES];
+
+	memset(bytes, 'x', sizeof(bytes));
+	ck_assert(upload_put(u, span_of(bytes, sizeof(bytes))));
+}
+
 /* Checks that the request ends between `after_ms` and `slack_ms` later. */
 static void expect_end(Tm__Outcome expected, uint64_t after_ms, uint64_t slack_ms)
 {
@@ -302,6 +326,20 @@ static void expect_end(Tm__Outcome expected, uint64_t after_ms, uint64_t slack_m
 	ck_assert_uint_le(now_ms - began_ms, after_ms + slack_ms + STEP_MS);
 	ck_assert_uint_ge(now_ms - began_ms, after_ms);
 	ck_assert_int_eq(outcome, expected);
+}
+
+/* Returns when the command arrived. Its first request is answered after an outage of 20 s. */
+static uint64_t begin_command_in_outage(void)
+{
+	uint64_t command_ms = now_ms;
+
+	lose_follower();
+	(void)send_read(router_partition(router, "joe").v, command_ms);
+	pass(20000);
+	follower_died_ms = 0;
+	leader.has_lease = true;
+	expect_end(TM__OUTCOME__DONE, 0, 0);
+	return command_ms;
 }
 
 /* ---- tests ---- */
@@ -412,17 +450,37 @@ END_TEST
 
 START_TEST(an_op_gets_the_rest_of_the_deadline_when_reads_resume)
 {
-	uint64_t command_ms = now_ms;
+	uint64_t command_ms = begin_command_in_outage();
 
-	lose_follower();
-	(void)send_read(router_partition(router, "joe").v, command_ms);
-	pass(20000);
-	follower_died_ms = 0;
-	leader.has_lease = true;
-	expect_end(TM__OUTCOME__DONE, 0, 0);
 	pass(3000);
 	send_op(command_ms);
 	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS - 20000 - STEP_MS, SECOND_MS);
+}
+END_TEST
+
+START_TEST(an_upload_gets_the_rest_of_the_deadline_when_reads_resume)
+{
+	struct upload *u = begin_upload(begin_command_in_outage());
+
+	put_chunk(u);
+	upload_finish(u);
+	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS - 20000 - STEP_MS, SECOND_MS);
+	upload_drop(&u);
+}
+END_TEST
+
+START_TEST(a_stored_chunk_renews_the_deadline_of_its_upload)
+{
+	struct upload *u = begin_upload(begin_command_in_outage());
+
+	leader.is_local = true;
+	put_chunk(u);
+	commit_local_op();
+	leader.is_local = false;
+	put_chunk(u);
+	upload_finish(u);
+	expect_end(TM__OUTCOME__UNAVAILABLE, DEADLINE_MS, SECOND_MS);
+	upload_drop(&u);
 }
 END_TEST
 
@@ -577,6 +635,8 @@ int main(void)
 	tcase_add_test(t, a_copy_to_another_account_does_so_too);
 	tcase_add_test(t, a_local_op_becomes_late_after_a_refused_one);
 	tcase_add_test(t, an_op_gets_the_rest_of_the_deadline_when_reads_resume);
+	tcase_add_test(t, an_upload_gets_the_rest_of_the_deadline_when_reads_resume);
+	tcase_add_test(t, a_stored_chunk_renews_the_deadline_of_its_upload);
 	tcase_add_test(t, an_outage_does_not_shorten_the_ops_of_another_partition);
 	tcase_add_test(t, lookups_fail_immediately_after_30_s_without_any_request);
 	tcase_add_loop_test(t, lookups_and_old_commands_wait_for_a_later_failover, 0, 2);

@@ -76,9 +76,13 @@ static bool begin_message(struct assembly *a, struct command *c)
 {
 	const struct append_message *m = &c->imap->u.append.messages[a->count];
 	struct session *s = a->session;
-	struct upload_owner owner = { a,         on_ready,
-				      on_stored, &a->unstored_bytes,
-				      true,      dialog_payer(&s->dialog) };
+	struct upload_owner owner = { .data = a,
+				      .ready = on_ready,
+				      .stored = on_stored,
+				      .unstored_bytes = &a->unstored_bytes,
+				      .counts = true,
+				      .payer = dialog_payer(&s->dialog),
+				      .command_ms = s->dialog.client.command_ms };
 
 	if (a->worst != TM__OUTCOME__DONE) { /* the rest would come for nothing */
 		assembly_refuse(s, c, RESPONSE_NO, answer_code(a->worst, ABOUT_TARGET),

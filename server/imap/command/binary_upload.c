@@ -107,9 +107,13 @@ static void on_stored(void *data, Tm__Outcome outcome);
 static void next_message(struct binary_upload *b)
 {
 	struct assembly *a = b->all;
-	struct upload_owner owner = { b,         on_ready,
-				      on_stored, &a->unstored_bytes,
-				      true,      dialog_payer(&a->session->dialog) };
+	struct upload_owner owner = { .data = b,
+				      .ready = on_ready,
+				      .stored = on_stored,
+				      .unstored_bytes = &a->unstored_bytes,
+				      .counts = true,
+				      .payer = dialog_payer(&a->session->dialog),
+				      .command_ms = a->session->dialog.client.command_ms };
 
 	while (b->message < a->count && !upload_has_nul(a->uploads[b->message]))
 		b->message++;

@@ -79,7 +79,8 @@ static struct jmap_upload *begin(struct jmap_session *s, uint64_t bytes, void (*
 					    .ready = ready,
 					    .stored = on_stored,
 					    .counts = true,
-					    .payer = dialog_payer(d) };
+					    .payer = dialog_payer(d),
+					    .command_ms = d->client.command_ms };
 	const account_id user = { d->who.asker.account };
 
 	*u = (struct jmap_upload){ .session = s,

@@ -365,7 +365,8 @@ void new_mail_store(struct jmap_call *c, struct new_mails *all, struct new_mail 
 					    .ready = put_more,
 					    .stored = on_stored,
 					    .counts = true,
-					    .payer = dialog_payer(c->dialog) };
+					    .payer = dialog_payer(c->dialog),
+					    .command_ms = c->dialog->client.command_ms };
 
 	m->bytes = *bytes;
 	m->size = bytes->bytes;
