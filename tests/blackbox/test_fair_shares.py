@@ -19,7 +19,7 @@ from lib.guard_site import Site
 from lib.imapc import Client, insecure_tls
 from lib.lmtpc import Lmtp
 from lib.mails import simple_mail
-from lib.managesievec import Sieve, literal, needs_worker
+from lib.managesievec import WORKER, Sieve, literal, needs_worker
 from lib.push_service import Device, PushService
 from lib.variants import slow
 from lib.waiting import wait_until
@@ -77,15 +77,22 @@ def start_delivery(site, user):
 # ---- Sieve
 
 def signal_workers(site, number):
+    """Spares a child that has not yet executed the worker, because posix_spawn() waits for that.
+    If it were stopped, the server's Sieve thread would stop too, and refuse nothing."""
     for path in glob.glob("/proc/%d/task/*/children" % site.server.process.pid):
         with contextlib.suppress(FileNotFoundError), open(path) as f:
             for pid in f.read().split():
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(int(pid), number)
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                    if os.path.samefile("/proc/%s/exe" % pid, WORKER):
+                        os.kill(int(pid), number)
 
 
 @needs_worker
 def test_checks_of_large_scripts_defer_no_delivery(site):
+    def stop_workers_and_count_refusals():
+        signal_workers(site, signal.SIGSTOP)  # The server may have started another one.
+        return refusals(site, "sieve")
+
     neighbor, offenders = site.user(), [site.user() for _ in range(6)]
     neighbor.activate('fileinto "Trash";')
     check = b"CHECKSCRIPT " + literal(("#" * 998 + "\r\n") * 1000) + b"\r\n"
@@ -96,7 +103,7 @@ def test_checks_of_large_scripts_defer_no_delivery(site):
         for c in checks:
             signal_workers(site, signal.SIGSTOP)
             c.send(check)
-        wait_until(lambda: refusals(site, "sieve") > 0)
+        wait_until(stop_workers_and_count_refusals)
         own.send('CHECKSCRIPT "keep;"\r\n')
         deliveries = [start_delivery(site, neighbor) for _ in range(24)]
     finally:
