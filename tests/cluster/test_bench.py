@@ -76,6 +76,8 @@ def test_the_cost_is_divided_among_roles_and_threads(cluster, tmp_path):
         front, leader, follower = (r["roles"][k] for k in ("front end", "leader", "follower"))
         assert front["cpu_us"] + leader["cpu_us"] + 2 * follower["cpu_us"] == \
             pytest.approx(r["cpu_us"])
-        assert leader["bytes"] > follower["bytes"] > 0
+        assert follower["rows"] > 0 and follower["syncs"] > 0
         # The idle consumption is subtracted, so the sign depends on the machine's other work.
+        # It can vary by more than the size of a follower's acknowledgments.
+        assert leader["bytes"] > follower["bytes"] != 0
         assert r["threads"]["loop"]["switches"] != 0
