@@ -72,6 +72,18 @@ def test_an_interruption_ends_the_piece_and_keeps_earlier_results(checkout):
     assert long(checkout, "--continue") == (0, ["c"])
 
 
+def test_further_signals_do_not_keep_the_piece_running(checkout):
+    """`timeout` signals both its command and the process group."""
+    pid_file = checkout.path / "build/pid"
+    checkout.write("build/a", "echo $$ >build/pid; exec sleep 600")
+    process = checkout.start("long")
+    wait_until(lambda: pid_file.exists() and pid_file.read_text())
+    while process.poll() is None:
+        process.terminate()
+    assert "interrupted" in process.communicate()[0]
+    wait_until(lambda: not os.path.exists("/proc/%d/cwd" % int(pid_file.read_text())))
+
+
 @pytest.mark.parametrize("edit, counts", [("echo >>piece", False), ("touch new.c", False),
                                           ("touch README.md", True)])
 def test_a_pass_counts_only_for_the_files_of_its_commit(checkout, edit, counts):

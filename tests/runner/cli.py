@@ -104,11 +104,25 @@ def run(table: Table, options: argparse.Namespace) -> int:
     return 0
 
 
+def interrupt_on_first_signal() -> None:
+    """A further signal must not interrupt the runner while it ends its commands."""
+    has_signal = False
+
+    def on_signal(*_: object) -> None:
+        nonlocal has_signal
+        if not has_signal:
+            has_signal = True
+            raise KeyboardInterrupt
+
+    signal.signal(signal.SIGTERM, on_signal)
+    for number in signal.SIGHUP, signal.SIGINT:
+        if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
+            signal.signal(number, on_signal)
+
+
 def main(table: Table, arguments: list[str]) -> int:
     options = parse(table, arguments)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # as under nohup
-        signal.signal(signal.SIGHUP, signal.default_int_handler)
+    interrupt_on_first_signal()
     try:
         return run(table, options)
     except collect.NotCollected as e:
