@@ -265,7 +265,7 @@ static void remove_expired_token(struct main_site *s)
 	    site_token_has_expired(poll.answers[0]->row)) {
 		for (unsigned i = 0; i < poll.count; i++)
 			poll.answers[i]->row = NULL;
-		if (site_write_rows(s->node, poll.answers, 1))
+		if (site_write_rows(s->node, poll.answers, 1) == TM__OUTCOME__DONE)
 			(void)site_write_rows(s->node, poll.answers + 1, poll.count - 1);
 	}
 	arena_free(&a);

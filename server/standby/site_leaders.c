@@ -16,7 +16,7 @@ struct leader_calls {
 	pthread_mutex_t lock;
 	pthread_cond_t ended;
 	size_t open;
-	bool has_failed;
+	Tm__Outcome outcome; /* the worst so far */
 	struct arena *arena; /* the loop's while calls are open */
 };
 
@@ -25,16 +25,19 @@ struct leader_read {
 	Tm__StandbyAnswer **answer;
 };
 
-static void end_call(struct leader_calls *c, bool has_succeeded)
+static void end_call(struct leader_calls *c, Tm__Outcome outcome)
 {
 	pthread_mutex_lock(&c->lock);
-	c->has_failed |= !has_succeeded;
+	if (outcome != TM__OUTCOME__DONE && outcome != TM__OUTCOME__CHANGED)
+		c->outcome = TM__OUTCOME__UNAVAILABLE;
+	else if (c->outcome == TM__OUTCOME__DONE)
+		c->outcome = outcome;
 	if (--c->open == 0)
 		pthread_cond_signal(&c->ended);
 	pthread_mutex_unlock(&c->lock);
 }
 
-static bool await_calls(struct leader_calls *c)
+static Tm__Outcome await_calls(struct leader_calls *c)
 {
 	pthread_mutex_lock(&c->lock);
 	while (c->open > 0)
@@ -42,7 +45,7 @@ static bool await_calls(struct leader_calls *c)
 	pthread_mutex_unlock(&c->lock);
 	pthread_cond_destroy(&c->ended);
 	pthread_mutex_destroy(&c->lock);
-	return !c->has_failed;
+	return c->outcome;
 }
 
 static void on_answer(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -52,14 +55,14 @@ static void on_answer(void *data, struct ask *a, const Tm__ReadFrame *f)
 	(void)a;
 	if (f->standby != NULL)
 		*r->answer = arena_copy_message(r->calls->arena, &f->standby->base);
-	end_call(r->calls, f->standby != NULL);
+	end_call(r->calls, f->standby != NULL ? TM__OUTCOME__DONE : TM__OUTCOME__UNAVAILABLE);
 }
 
 Tm__StandbyAnswer **site_read(const struct node *n, Tm__ReadStandby *const *reads, size_t count,
 			      struct arena *a)
 {
 	struct leader_calls calls = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, count,
-				      false, a };
+				      TM__OUTCOME__DONE, a };
 	Tm__StandbyAnswer **answers = arena_alloc(a, count * sizeof(Tm__StandbyAnswer *));
 	struct leader_read *each = arena_alloc(a, count * sizeof(*each));
 
@@ -76,7 +79,7 @@ Tm__StandbyAnswer **site_read(const struct node *n, Tm__ReadStandby *const *read
 		ask_within(ask, READ_MILLISECONDS);
 		ask_send_read(ask, on_answer, &each[i]);
 	}
-	return await_calls(&calls) ? answers : NULL;
+	return await_calls(&calls) == TM__OUTCOME__DONE ? answers : NULL;
 }
 
 Tm__StandbyAnswer *site_read_one(const struct node *n, Tm__ReadStandby *read, struct arena *a)
@@ -115,13 +118,13 @@ bool site_poll(const struct node *n, Tm__StandbyReport *report, const bool *paus
 static void on_result(void *calls, struct ask *a, const Tm__OpResult *r)
 {
 	(void)a;
-	end_call(calls, r->outcome == TM__OUTCOME__DONE);
+	end_call(calls, r->outcome);
 }
 
-bool site_write_rows(const struct node *n, Tm__StandbyAnswer *const *answers, size_t count)
+Tm__Outcome site_write_rows(const struct node *n, Tm__StandbyAnswer *const *answers, size_t count)
 {
 	struct leader_calls calls = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, count,
-				      false, NULL };
+				      TM__OUTCOME__DONE, NULL };
 
 	for (size_t i = 0; i < count; i++) {
 		partition_id p = { (uint16_t)answers[i]->partition };

@@ -22,7 +22,7 @@ Tm__StandbyAnswer *site_read_status(const struct node *n, struct arena *a);
 bool site_poll(const struct node *n, Tm__StandbyReport *report, const bool *pauses, struct arena *a,
 	       struct site_poll *ret);
 /* Stores the row of each answer, or deletes it if that is NULL, unless it has changed since the
- * answer. Returns true if all have succeeded. */
-bool site_write_rows(const struct node *n, Tm__StandbyAnswer *const *answers, size_t count);
+ * answer. Returns DONE, CHANGED if all failures have that cause, or UNAVAILABLE. */
+Tm__Outcome site_write_rows(const struct node *n, Tm__StandbyAnswer *const *answers, size_t count);
 
 #endif

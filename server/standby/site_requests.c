@@ -64,7 +64,7 @@ static const char *serve_claim(struct site_request *r, Tm__StandbyAnswer *status
 		return "the token has expired";
 	status->row->key = r->request->key;
 	status->row->claimed = true;
-	if (!site_write_rows(r->node, &status, 1))
+	if (site_write_rows(r->node, &status, 1) != TM__OUTCOME__DONE)
 		return SITE_UNAVAILABLE;
 	log_info("a standby has joined");
 	return NULL;
@@ -211,7 +211,7 @@ static const char *serve_phase(struct site_request *r)
 			poll.answers[count++] = poll.answers[i];
 		}
 	}
-	if (!site_write_rows(r->node, poll.answers, count))
+	if (site_write_rows(r->node, poll.answers, count) != TM__OUTCOME__DONE)
 		return SITE_UNAVAILABLE;
 	if (phase == TM__SITE_PHASE__SITE_STOPPED)
 		log_warn("this site refuses changes, for a switch to its standby");

@@ -6,41 +6,64 @@
 #include "storage/base/clock.h"
 #include "storage/base/hex.h"
 
+enum { CHANGE_TRIES_MAX = 5 };
+
 struct site_change {
 	const struct node *node;
 	struct arena arena;
 	const char *sections;
 	struct standby_key key;
 	bool is_forced;
+	const char *conflict;
 };
 
 /* Changes the row of one partition's answer. Returns NULL, or why no row may change. */
 typedef const char *row_change(struct site_change *c, Tm__StandbyAnswer *answer);
 
-/* Returns false if it has answered the request with an error. Partition 0 is written last, because
- * the status is read from it. */
-static bool change_rows(struct request *r, struct site_change *c, row_change *change)
+/* Returns CANNOT if it has set c->conflict. Partition 0 is written last, because the status is read
+ * from it. */
+static Tm__Outcome try_change(struct site_change *c, row_change *change)
 {
-	const char *conflict = NULL;
 	struct site_poll poll;
 
-	c->node = main_site_node(r->options->site);
-	if (!node_knows(c->node, FEATURE_STANDBY))
-		conflict = "the upgrade is not finalized; run `tidemark node finalize` first";
-	arena_init(&c->arena);
-	bool is_done = site_poll(c->node, NULL, NULL, &c->arena, &poll);
+	if (!site_poll(c->node, NULL, NULL, &c->arena, &poll))
+		return TM__OUTCOME__UNAVAILABLE;
+	for (unsigned i = 0; i < poll.count; i++) {
+		c->conflict = change(c, poll.answers[i]);
+		if (c->conflict != NULL)
+			return TM__OUTCOME__CANNOT;
+	}
+	Tm__Outcome outcome = site_write_rows(c->node, poll.answers + 1, poll.count - 1);
 
-	for (unsigned i = 0; is_done && conflict == NULL && i < poll.count; i++)
-		conflict = change(c, poll.answers[i]);
-	is_done = is_done && conflict == NULL &&
-		  site_write_rows(c->node, poll.answers + 1, poll.count - 1) &&
-		  site_write_rows(c->node, poll.answers, 1) && main_site_refresh(r->options->site);
+	return outcome == TM__OUTCOME__DONE ? site_write_rows(c->node, poll.answers, 1) : outcome;
+}
+
+/* Returns false if it has answered the request with an error. A row can change between its read and
+ * its write, because the site stores the standby's progress in it. */
+static bool change_rows(struct request *r, struct site_change *c, row_change *change)
+{
+	Tm__Outcome outcome = TM__OUTCOME__CHANGED;
+
+	c->node = main_site_node(r->options->site);
+	if (!node_knows(c->node, FEATURE_STANDBY)) {
+		request_error(r, HTTP_CONFLICT,
+			      "the upgrade is not finalized; run `tidemark node finalize` first");
+		return false;
+	}
+	arena_init(&c->arena);
+	for (unsigned i = 0; i < CHANGE_TRIES_MAX && outcome == TM__OUTCOME__CHANGED; i++)
+		outcome = try_change(c, change);
 	arena_free(&c->arena);
-	if (conflict != NULL)
-		request_error(r, HTTP_CONFLICT, conflict);
-	else if (!is_done)
+	if (outcome == TM__OUTCOME__DONE && main_site_refresh(r->options->site))
+		return true;
+	if (outcome == TM__OUTCOME__CANNOT)
+		request_error(r, HTTP_CONFLICT, c->conflict);
+	else if (outcome == TM__OUTCOME__CHANGED)
+		request_error(r, HTTP_SERVICE_UNAVAILABLE,
+			      "other requests are changing the standby; try again");
+	else
 		request_error(r, HTTP_SERVICE_UNAVAILABLE, SITE_UNAVAILABLE);
-	return is_done;
+	return false;
 }
 
 void standby_get(struct account_routes *a, struct request *r)
