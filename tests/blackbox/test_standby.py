@@ -1,4 +1,5 @@
 """A standalone server and its standby. tests/cluster/test_standby_site.py has a cluster's."""
+import concurrent.futures
 import contextlib
 import filecmp
 import itertools
@@ -187,6 +188,20 @@ def test_a_promotion_lacks_only_the_revocations_that_were_warned_of(main, standb
     said = capsys.readouterr().err
     assert "later: panel (all)" in said and "later: eve (support)" in said
     assert access_version(standby) > before, "the console sessions must have ended"
+
+
+def test_requests_succeed_while_the_site_stores_the_progress_of_its_standby(make_site):
+    """It stores the first point, and then one each minute. Many partitions widen the race."""
+    main = make_site(partitions=32).start()
+    standby = make_site(partitions=32).join(main.admin, [main.link])
+    main.link.allowance = 0  # The first point must not precede the requests.
+    standby.start()
+    main.link.allowance = float("inf")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        points = pool.submit(lambda: [standby.wait_synced() for _ in range(3)])
+        while not points.done():
+            main.admin.checked("POST", "/standby/resume")
+        points.result()
 
 
 def test_a_restore_does_not_readmit_a_removed_standby(main, standby, tmp_path):
