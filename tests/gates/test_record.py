@@ -78,8 +78,7 @@ def test_further_signals_do_not_keep_the_piece_running(checkout):
     checkout.write("build/a", "echo $$ >build/pid; exec sleep 600")
     process = checkout.start("long")
     wait_until(lambda: pid_file.exists() and pid_file.read_text())
-    while process.poll() is None:
-        process.terminate()
+    wait_until(lambda: process.terminate() or process.poll() is not None, step=0.001)
     assert "interrupted" in process.communicate()[0]
     wait_until(lambda: not os.path.exists("/proc/%d/cwd" % int(pid_file.read_text())))
 

@@ -132,5 +132,6 @@ def main(table: Table, arguments: list[str]) -> int:
         os._exit(1)
     except KeyboardInterrupt:
         end_all_commands()
+        signal.signal(signal.SIGINT, signal.SIG_DFL)  # A lane may still wait for a lock.
         hint = "; ops/test long --continue runs the pieces without a pass"
         sys.exit("ops/test: interrupted" + hint * (options.mode == "long"))

@@ -37,7 +37,9 @@ def end_all_commands() -> None:
     """A signal to the process group would miss the processes that `timeout` has started."""
     interrupted.set()
     children = collections.defaultdict(list)
-    for line in subprocess.check_output(["ps", "-eo", "pid=,ppid="], text=True).splitlines():
+    # In its own session, ps survives a further signal to the process group.
+    table = subprocess.check_output(["ps", "-eo", "pid=,ppid="], text=True, start_new_session=True)
+    for line in table.splitlines():
         pid, parent = map(int, line.split())
         children[parent].append(pid)
     found = children[os.getpid()]
