@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from lib import disks, erasure, history, jmapc
+from lib import disks, erasure, history, jmapc, slowness
 from lib.backups import expunge, next_second, rescue, take_copy
 from lib.bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                           flip_in_mail, random_mail, run_script, scrub, write_to_files)
@@ -297,6 +297,36 @@ def test_an_interrupted_switch_stays_stopped_until_it_is_canceled(main, standby)
     assert main.status()["main_site"] == "retired"
     take_over(standby, "switch")
     assert bodies(standby.connect("ann")) == stored
+
+
+def test_a_removal_during_a_switch_leaves_a_site_that_can_resume(make_site):
+    """On a slow disk, both find the site active, and each then changes some of its partitions."""
+    if not with_hooks():
+        pytest.skip("the binary has no crash points")
+    main = make_site(env=slowness.environment()).start()
+    add_users(main.admin, main.connect)
+    standby = make_site().join(main.admin, [main.link]).start()
+    standby.wait_synced()
+    standby.stop()
+    pieces, removals = [], []
+    main.link.breaks_at = pieces.append
+    standby.act("switch", TIDEMARK_CRASH_AT="standby.phase:1")
+    stop_request = [piece for piece in pieces if piece.startswith(b"POST ")][-1]
+    main.admin.checked("POST", "/standby/resume")
+
+    def remove_before_the_stop(piece):
+        if piece.startswith(b"POST ") and len(piece) == len(stop_request) and not removals:
+            removals.append(pool.submit(main.admin.request, "DELETE", "/standby"))
+            let_time_pass(0.3, "the removal's first sync must be in progress")
+    main.link.breaks_at = remove_before_the_stop
+    with concurrent.futures.ThreadPoolExecutor() as pool, slowness.slow_disk(main.process.pid, 1):
+        standby.act("switch", TIDEMARK_CRASH_AT="standby.phase:1")
+    if removals[0].result()[0] != 204:
+        main.admin.checked("POST", "/standby/resume")
+        main.admin.checked("DELETE", "/standby")
+    assert main.status() == {"state": "none"}
+    for name in USERS:
+        store(main, name, SMALL)
 
 
 def test_mistyped_sources_do_not_hide_a_running_site_from_a_promotion(main, standby):

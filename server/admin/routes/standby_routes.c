@@ -138,11 +138,12 @@ void standby_delete(struct account_routes *a, struct request *r)
 		r->status = HTTP_NO_CONTENT;
 }
 
-/* Active rows are rewritten too, which voids any request of the standby that is still in flight. */
+/* Active rows are rewritten too, which voids any request of the standby that is still in flight.
+ * A removal that a switch has overtaken leaves some rows stopped, and others deleted. */
 static const char *resume(struct site_change *c, Tm__StandbyAnswer *answer)
 {
 	if (answer->row == NULL)
-		return "this site has no standby";
+		return answer->partition == 0 ? "this site has no standby" : NULL;
 	if (!standby_may_resume(answer->row) && !c->is_forced)
 		return "this site is retired, and the standby may have taken over; only if it has "
 		       "not, run `tidemark standby resume --force`";
