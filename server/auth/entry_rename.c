@@ -9,8 +9,6 @@
 #include "storage/base/account_row.h"
 #include "storage/base/logfmt.h"
 
-static const char name_is_used[] = "another account or an alias has that name";
-
 /* In the arena of its ask. */
 struct entry_renaming {
 	const Tm__AccountRow *row;
@@ -19,6 +17,8 @@ struct entry_renaming {
 	void *data;
 };
 
+/* The name was free just now, so NAME_EXISTS may come from a concurrent rename of this account. If
+ * another account has taken the name, the next attempt reports that. */
 static void on_entry_renamed(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	const struct entry_renaming *n = data;
@@ -29,8 +29,6 @@ static void on_entry_renamed(void *data, struct ask *a, const Tm__OpResult *r)
 		log_info("account renamed, as its entry in the LDAP directory",
 			 LOG_STR("account", n->name),
 			 LOG_STR("from", account_current_name(n->row)));
-	else if (r->outcome == TM__OUTCOME__NAME_EXISTS)
-		obstacle = name_is_used;
 	else if (r->outcome == TM__OUTCOME__LIMIT)
 		obstacle = "it has too many former names";
 	else if (r->outcome == TM__OUTCOME__DOMAIN_REFUSES)
@@ -46,7 +44,7 @@ static void on_owner_of_entry_name(void *data, struct ask *a, const Tm__ReadFram
 	(void)name;
 	if (f->account != NULL ? strcmp(f->account->name, n->row->name) != 0
 			       : name_row_is_alias(f->name_row))
-		n->then(n->data, false, name_is_used);
+		n->then(n->data, false, "another account or an alias has that name");
 	else if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
 		n->then(n->data, false, NULL);
 	else

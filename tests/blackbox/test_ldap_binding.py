@@ -1,9 +1,11 @@
 """Accounts belong to entries of a real slapd: joiners, renames, leavers and accidents."""
 import contextlib
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib import slowness
 from lib.backups import Place
 from lib.bound_site import (BLOCKED, FAILED, OFTEN, UNAVAILABLE, account, command, departure, inbox,
                             log_in_by_token, problems, session, wait_for_bye, wait_for_problem)
@@ -197,6 +199,18 @@ def test_a_short_login_name_finds_the_account_of_a_reordered_entry(slapd):
         slapd.replace(user_dn("joe"), "mail", [NEW, JOE])
         assert [inbox(site, name, app)[0] for name in ("joe", NEW)] == [1, 1]
         assert 'BIND dn="%s"' % user_dn("joe") not in slapd.log()
+
+
+def test_concurrent_renames_of_one_account_report_no_conflict(slapd):
+    with LdapSite([slapd.url], env=slowness.environment()) as site:
+        greet(site, JOE)
+        slapd.replace(user_dn("joe"), "mail", NEW)
+        with slowness.slow_disk(site.server.process.pid, 0.2), ThreadPoolExecutor() as pool:
+            replies = list(pool.map(site.deliver, [NEW, JOE, NEW]))
+        assert site.deliver(NEW) == 250 and 550 not in replies
+        assert {name: a["messages"] for name, a in site.accounts().items()} == {
+            NEW: 2 + replies.count(250)}
+        assert not [line for line in site.server.logs if "disagree" in line]
 
 
 def test_names_that_conflict_are_reported(slapd, oauth):
