@@ -132,22 +132,6 @@ static void find_fork(struct world *w, const struct sim_node *n, const struct lo
 		w->rollback.fork = e->seq;
 }
 
-void check_discards(struct world *w, const struct sim_node *n, const struct replica_out *out)
-{
-	const struct replica *r = &n->r;
-	log_seq known = out->apply ? out->from : r->committed;
-	uint64_t version = log_versions_at(&r->log, known);
-	bool is_lost = w->rollback.fork.v != 0 && known.v >= w->rollback.fork.v &&
-		       was_committed(w, known, version);
-
-	w->rollback.set_aside += out->set_aside;
-	if (out->set_aside && !w->rollback.has_lost)
-		check_fail(w, "R22", "node %u reports a loss, and there is none", n->id.v);
-	if (is_lost && (!out->set_aside || w->etcd.loss <= version))
-		check_fail(w, "R22", "node %u silently discards the committed seq %llu", n->id.v,
-			   (unsigned long long)known.v);
-}
-
 /* A leader that serves without a committed entry has forked the history. */
 static void check_for_loss(struct world *w, const struct sim_node *n)
 {
@@ -159,6 +143,25 @@ static void check_for_loss(struct world *w, const struct sim_node *n)
 	if (!w->rollback.may_fork && n->r.config.loss == 0)
 		check_fail(w, "R20", "node %u serves without the committed seq %zu", n->id.v,
 			   w->committed_count);
+}
+
+void check_discards(struct world *w, const struct sim_node *n, const struct replica_out *out)
+{
+	const struct replica *r = &n->r;
+	log_seq known = out->apply ? out->from : r->committed;
+	uint64_t version = log_versions_at(&r->log, known);
+	bool is_lost = w->rollback.fork.v != 0 && known.v >= w->rollback.fork.v &&
+		       was_committed(w, known, version);
+
+	w->rollback.set_aside += out->set_aside;
+	/* A learner can notice the loss before its leader has the members to serve. */
+	if (out->set_aside && w->rollback.may_fork)
+		check_for_loss(w, &w->nodes[w->etcd.leader.v]);
+	if (out->set_aside && !w->rollback.has_lost)
+		check_fail(w, "R22", "node %u reports a loss, and there is none", n->id.v);
+	if (is_lost && (!out->set_aside || w->etcd.loss <= version))
+		check_fail(w, "R22", "node %u silently discards the committed seq %llu", n->id.v,
+			   (unsigned long long)known.v);
 }
 
 /* A node applies e: the first one commits it, all others must see the same. */
