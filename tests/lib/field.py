@@ -14,7 +14,7 @@ from lib import clusters, disks, nets
 from lib.backups import take_copy
 from lib.clusters import Cluster, OpsError
 from lib.server import binary
-from lib.waiting import wait_until
+from lib.waiting import let_time_pass, wait_until
 
 CLOCK = "clock_jump"
 PARTITIONS = 12
@@ -23,6 +23,10 @@ REVIVE_LIMIT = 60.0
 CUT_LIMIT = 60.0
 NARROW_BYTES = 160 << 20  # of free space, of which a node's log may take a twentieth
 CUT_LOG_BYTES = 12 << 20  # that share, and what clients write until the next truncation
+BANDWIDTH = 2 << 20       # bytes per second, so that a failure can interrupt a snapshot
+COPY_LIMIT = 180.0        # seconds by which running snapshots may extend a wait
+CATCH_UP_LIMIT = 10.0     # seconds from the end of the snapshots until the cluster is whole
+SAMPLE_SECONDS = 2.0
 
 
 class Found(disks.SmallDisk):
@@ -50,7 +54,7 @@ class Field(Cluster):
         # What was expunged long ago shall not be copied to each new node.
         super().__init__(nodes, etcd=3, partitions=PARTITIONS, net=self.net,
                          args="--collect-after 240",
-                         options=["snapshot-bandwidth: 2M"],
+                         options=["snapshot-bandwidth: %dM" % (BANDWIDTH >> 20)],
                          program=os.path.join(clusters.HERE, "jumpy_tidemarkd"))
 
     def may_grow(self, by):
@@ -132,6 +136,24 @@ class Field(Cluster):
     def snapshots(self):
         """How many were begun to be sent."""
         return sum(self.log(n).count("sending snapshot") for n in self.nodes_ever)
+
+    def is_copying(self):
+        """Whether the nodes send at least half of one node's BANDWIDTH on the bulk lane."""
+        before = self.sent_bytes("bulk")
+        let_time_pass(SAMPLE_SECONDS, "measures a rate")
+        return self.sent_bytes("bulk") - before > BANDWIDTH * SAMPLE_SECONDS / 2
+
+    def wait_until(self, true_of, limit=clusters.SETTLE_LIMIT, what="so"):
+        """Running snapshots extend the limit, and stalled ones do not. Their size depends on the
+        earlier cells, whose expunged mail they contain until it is collected."""
+        end = time.monotonic() + limit
+        status = super().wait_until(
+            lambda s: true_of(s) or (time.monotonic() > end and not self.is_copying()),
+            limit + COPY_LIMIT, what)
+        if true_of(status):
+            return status
+        what = "%s after %g s and with no snapshot running, nor" % (what, limit)
+        return super().wait_until(true_of, CATCH_UP_LIMIT, what)
 
     # ---- the protocol
 
