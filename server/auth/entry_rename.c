@@ -48,7 +48,7 @@ static void on_owner_of_entry_name(void *data, struct ask *a, const Tm__ReadFram
 	else if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
 		n->then(n->data, false, NULL);
 	else
-		account_rename(a, n->row->name, n->name, on_entry_renamed, n);
+		account_rename(a, n->row, n->name, on_entry_renamed, n);
 }
 
 static bool is_named_in_config(const struct front *f, const char *name)

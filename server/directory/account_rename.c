@@ -9,6 +9,7 @@
  * sweep deletes. After step 3 it leaves the new name, and the sweep does step 4. */
 #include "server/directory/members.h"
 #include "server/directory/name_change.h"
+#include "storage/base/account_binding.h"
 #include "storage/base/account_key.h"
 #include "storage/base/account_row.h"
 #include "storage/base/crash_point.h"
@@ -17,6 +18,7 @@
 /* Allocated in the arena of its ask. */
 struct rename {
 	char *key, *name;
+	const Tm__AccountRow *checked; /* as the caller saw it */
 	ask_op_then *then;
 	void *data;
 	bool is_taken; /* the new name has a row that is in use, perhaps by this account */
@@ -122,6 +124,12 @@ static void refuse_suspended(const struct rename *r, struct ask *a)
 	r->then(r->data, a, &result);
 }
 
+static bool is_checked_account(const struct rename *r, const Tm__AccountRow *row)
+{
+	return row->id == r->checked->id &&
+	       strcmp(account_binding(row)->entry, account_binding(r->checked)->entry) == 0;
+}
+
 static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct rename *r = data;
@@ -136,7 +144,9 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 	size_t former = row->n_former_names;
 
 	r->old_name = account_current_name(row);
-	if (strcmp(r->old_name, r->name) == 0) {
+	if (!is_checked_account(r, row)) {
+		end_rename(r, a, TM__OUTCOME__CHANGED);
+	} else if (strcmp(r->old_name, r->name) == 0) {
 		r->old_name = former > 0 ? row->former_names[former - 1] : r->name;
 		member_refresh(a, r->name, on_new_refreshed, r);
 	} else if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED) {
@@ -163,13 +173,15 @@ static void on_vacated(void *data, struct ask *a, const Tm__OpResult *result)
 	ask_send_read(a, on_account, r);
 }
 
-void account_rename(struct ask *a, const char *key, const char *name, ask_op_then *then, void *data)
+void account_rename(struct ask *a, const Tm__AccountRow *checked, const char *name,
+		    ask_op_then *then, void *data)
 {
 	struct arena *arena = ask_arena(a);
 	struct rename *r = arena_alloc(arena, sizeof(*r));
 
-	*r = (struct rename){ .key = arena_strdup(arena, span_str(key)),
+	*r = (struct rename){ .key = arena_strdup(arena, span_str(checked->name)),
 			      .name = arena_strdup(arena, span_str(name)),
+			      .checked = arena_copy_message(arena, &checked->base),
 			      .then = then,
 			      .data = data };
 	name_vacate(a, r->name, on_vacated, r);

@@ -21,11 +21,12 @@ void alias_put(struct ask *a, const char *name, const Tm__NameRow *row, uint64_t
 /* Removes an alias, or releases a former name. The outcome is NO_ACCOUNT if the name is neither. */
 void name_remove(struct ask *a, const char *name, ask_op_then *then, void *data);
 
-/* Renames the account with this key. The outcome is NAME_EXISTS if the name is in use, LIMIT if the
- * account has too many former names, and CHANGED if another change has interfered. Renaming an
+/* Renames the account whose row the caller has checked. The outcome is NAME_EXISTS if the name is
+ * in use, and LIMIT if the account has too many former names. It is CHANGED if another change has
+ * interfered, or if the row's key now has another account or another LDAP entry. Renaming an
  * account to its current name only completes the bookkeeping of an interrupted rename. */
-void account_rename(struct ask *a, const char *key, const char *name, ask_op_then *then,
-		    void *data);
+void account_rename(struct ask *a, const Tm__AccountRow *checked, const char *name,
+		    ask_op_then *then, void *data);
 
 /* Calls `then` with a result that has only this outcome. */
 void name_change_end(struct ask *a, Tm__Outcome outcome, ask_op_then *then, void *data);

@@ -1,5 +1,6 @@
 """Accounts belong to entries of a real slapd: joiners, renames, leavers and accidents."""
 import contextlib
+import itertools
 import json
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,6 +12,7 @@ from lib.bound_site import (BLOCKED, FAILED, OFTEN, UNAVAILABLE, account, comman
                             log_in_by_token, problems, session, wait_for_bye, wait_for_problem)
 from lib.http_users import Signer
 from lib.slapd import LdapSite, Slapd, user_dn
+from lib.standbys import Link
 from lib.waiting import wait_until
 
 pytestmark = [pytest.mark.ci, pytest.mark.tidemark_only]
@@ -211,6 +213,38 @@ def test_concurrent_renames_of_one_account_report_no_conflict(slapd):
         assert {name: a["messages"] for name, a in site.accounts().items()} == {
             NEW: 2 + replies.count(250)}
         assert not [line for line in site.server.logs if "disagree" in line]
+
+
+def interrupted(link, piece, interruption, request):
+    """Runs `request`, with the interruption before that piece of its LDAP traffic. Returns whether
+    there was such a piece."""
+    pieces = itertools.count()
+    link.before_piece = lambda: next(pieces) == piece and interruption()
+    request()
+    link.before_piece = lambda: None
+    return next(pieces) > piece
+
+
+@pytest.mark.parametrize("recipient", ["old", "new"])
+def test_a_rename_spares_an_account_that_reuses_the_name_meanwhile(slapd, recipient):
+    def replace_account():
+        site.server.admin.delete(old)
+        site.server.admin.add(old, "local")
+
+    with contextlib.closing(Link(lambda: slapd.port)) as link, \
+            LdapSite(["ldap://" + link.address]) as site:
+        greet(site, ANN)
+        for piece in itertools.count():
+            old, new = "old%d@example.org" % piece, "new%d@example.org" % piece
+            slapd.add_user("old%d" % piece)
+            greet(site, old)
+            slapd.replace(user_dn("old%d" % piece), "mail", new)
+            if not interrupted(link, piece, replace_account,
+                               lambda: site.deliver(old if recipient == "old" else new)):
+                break
+            assert site.deliver(new) == 250
+            assert site.accounts()[old]["messages"] <= (recipient == "old")
+        assert piece > 0
 
 
 def test_names_that_conflict_are_reported(slapd, oauth):

@@ -18,6 +18,7 @@ struct rename_request {
 	struct pending *pending;
 	enum admin_right right;
 	const char *name; /* the new one */
+	const Tm__AccountRow *row;
 };
 
 static const char name_in_use[] = "an account or an alias already has the new name";
@@ -57,7 +58,7 @@ static void on_new_name(void *data, struct ask *a, const Tm__ReadFrame *f, const
 	else if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
 		pending_failed(p, f->outcome);
 	else
-		account_rename(a, p->key, q->name, on_renamed, q);
+		account_rename(a, q->row, q->name, on_renamed, q);
 }
 
 static bool is_configured(const struct pending *p, const char *name)
@@ -86,6 +87,12 @@ bool rename_is_possible(const struct pending *p, const Tm__AccountRow *row)
 	       !is_known_externally(p, row);
 }
 
+static void check_new_name(struct rename_request *q, struct ask *a, const Tm__AccountRow *row)
+{
+	q->row = arena_copy_message(ask_arena(a), &row->base);
+	stored_name_find(a, &(struct name_query){ .name = q->name }, on_new_name, q);
+}
+
 static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct rename_request *q = data;
@@ -112,7 +119,7 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 			      "an external server authenticates this account by its name; give the "
 			      "account a password first");
 	else
-		stored_name_find(a, &(struct name_query){ .name = q->name }, on_new_name, q);
+		check_new_name(q, a, row);
 }
 
 static void begin_rename(struct account_routes *a, struct request *r, struct span old_name,
@@ -124,7 +131,9 @@ static void begin_rename(struct account_routes *a, struct request *r, struct spa
 		return;
 	struct rename_request *q = arena_alloc(ask_arena(p->ask), sizeof(*q));
 
-	*q = (struct rename_request){ p, r->user.right, arena_strdup(ask_arena(p->ask), new_name) };
+	*q = (struct rename_request){ .pending = p,
+				      .right = r->user.right,
+				      .name = arena_strdup(ask_arena(p->ask), new_name) };
 	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 	ask_needs(p->ask, FEATURE_ALIASES);
 	ask_send_read(p->ask, on_account, q);
