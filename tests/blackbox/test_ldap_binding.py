@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import json
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -216,21 +217,32 @@ def test_concurrent_renames_of_one_account_report_no_conflict(slapd):
 
 
 def interrupted(link, piece, interruption, request):
-    """Runs `request`, with the interruption before that piece of its LDAP traffic. Returns whether
+    """Runs `request`, with the interruption before that piece of LDAP traffic. Returns whether
     there was such a piece."""
-    pieces = itertools.count()
-    link.before_piece = lambda: next(pieces) == piece and interruption()
+    pieces, lock = itertools.count(), threading.Lock()
+
+    def before_piece():
+        with lock:  # The server's probes have their own connections.
+            if next(pieces) == piece:
+                interruption()
+
+    link.before_piece = before_piece
     request()
-    link.before_piece = lambda: None
-    return next(pieces) > piece
+    with lock:
+        link.before_piece = lambda: None
+        return next(pieces) > piece
 
 
 @pytest.mark.parametrize("recipient", ["old", "new"])
 def test_a_rename_spares_an_account_that_reuses_the_name_meanwhile(slapd, recipient):
     def replace_account():
-        site.server.admin.delete(old)
-        site.server.admin.add(old, "local")
+        """It is refused if a probe triggers it after the rename."""
+        request = site.server.admin.request
+        request("DELETE", "/accounts/" + old)
+        if request("POST", "/accounts", {"name": old, "password": "local"})[0] == 201:
+            reused.append(old)
 
+    reused = []
     with contextlib.closing(Link(lambda: slapd.port)) as link, \
             LdapSite(["ldap://" + link.address]) as site:
         greet(site, ANN)
@@ -243,8 +255,8 @@ def test_a_rename_spares_an_account_that_reuses_the_name_meanwhile(slapd, recipi
                                lambda: site.deliver(old if recipient == "old" else new)):
                 break
             assert site.deliver(new) == 250
-            assert site.accounts()[old]["messages"] <= (recipient == "old")
-        assert piece > 0
+        accounts = site.accounts()
+        assert reused and all(accounts[name]["messages"] <= (recipient == "old") for name in reused)
 
 
 def test_names_that_conflict_are_reported(slapd, oauth):
