@@ -338,12 +338,14 @@ def download(client):
 
 # ---- the operator's ports
 
-@row(READ, "admin.listen", "admin.tls")
+# Each of these listeners has one thread. The requests with tight limits use admin.tls, so that they
+# do not queue behind the burst of every_get_route().
+@row(READ, "admin.tls")
 def get_quota(client):
     return lambda: http_verdict(client.admin("GET", "/accounts/%s/quota" % client.account.name))
 
 
-@row(CHANGE, "admin.listen")
+@row(CHANGE, "admin.tls")
 def set_quota(client):
     return lambda: http_verdict(client.admin("PUT", "/accounts/%s/quota" % client.account.name,
                                              {"storage": 1 << 30}))
